@@ -287,6 +287,25 @@ START_TEST(drained_workers_come_back_at_the_end_or_at_a_stop)
 }
 END_TEST
 
+static const char *const drains[][2] = {
+    {ECS "UpdateContainerInstancesState",
+     "{'containerInstances':['" WORKERS "1'],'status':'DRAINING'}"},
+    {"Cais.DrainWorker", "{'name':'w1'}"},
+};
+
+START_TEST(a_worker_that_the_operator_drains_meanwhile_stays_draining)
+{
+    struct fis_id id = run_experiment(CLUSTER ",'actions':{" DRAIN("100") "}");
+
+    done(drains[_i][0], "%s", drains[_i][1]);
+    ck_assert_uint_eq(draining_workers(), 2);
+    fis_pass(MINUTE_MS + SECOND_MS);
+    ck_assert_state(id, NULL, "completed", "");
+    ck_assert_uint_eq(draining_workers(), 1);
+    take_steps({ECS "ListContainerInstances", "{'status':'DRAINING'}", 200, WORKERS "1"});
+}
+END_TEST
+
 START_TEST(a_spot_worker_is_reclaimed_with_notice)
 {
     struct fis_id id = run_experiment(TARGET_OF(
@@ -538,6 +557,8 @@ int main(void)
     tcase_add_test(tc, actions_follow_each_other_by_start_after);
     tcase_add_test(tc, an_action_that_finds_its_tasks_gone_fails);
     tcase_add_test(tc, drained_workers_come_back_at_the_end_or_at_a_stop);
+    tcase_add_loop_test(tc, a_worker_that_the_operator_drains_meanwhile_stays_draining, 0,
+                        ROWS(drains));
     tcase_add_test(tc, a_spot_worker_is_reclaimed_with_notice);
     tcase_add_test(tc, an_assertion_that_does_not_hold_ends_the_experiment);
     tcase_add_test(tc, an_alarm_stops_an_experiment_however_short_it_is);

@@ -8,6 +8,7 @@
 #include "server/api/ecs/instance/idle.h"
 #include "server/api/ecs/instance/status.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/fis/run/drains.h"
 
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
 #define INACTIVE STATE__WORKER_STATUS__WORKER_INACTIVE
@@ -59,6 +60,13 @@ int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms)
     return err_up(task_targets_hurry(a, loaded->seq, deadline_ms));
 }
 
+static int obey(struct apply *a, struct loaded *loaded, bool drain)
+{
+    int r = worker_set_status(a, loaded, drain ? DRAINING : STATE__WORKER_STATUS__WORKER_ACTIVE);
+
+    return err_up(r < 0 ? r : experiments_hear_status(a, loaded->seq));
+}
+
 /* Missing instances are not refused: the renderer sees that they are not there, and puts them into
  * failures[]. */
 static int set_asked(struct apply *a, const Ecs__UpdateContainerInstancesStateRequest *request)
@@ -74,8 +82,7 @@ static int set_asked(struct apply *a, const Ecs__UpdateContainerInstancesStateRe
 
         r = find_instance(a, cluster->seq, request->container_instances[i], &loaded);
         if (r == 0)
-            r = worker_set_status(a, loaded,
-                                  drain ? DRAINING : STATE__WORKER_STATUS__WORKER_ACTIVE);
+            r = obey(a, loaded, drain);
         if (r < 0)
             return err_up(r);
     }
@@ -154,7 +161,7 @@ static int set_called(struct apply *a, const Command__UpdateContainerInstancesSt
         return out_up(r);
     if (body->scale_in)
         return out_up(scale_in(a, loaded));
-    r = worker_set_status(a, loaded, drain ? DRAINING : STATE__WORKER_STATUS__WORKER_ACTIVE);
+    r = obey(a, loaded, drain);
     if (r < 0)
         return err_up(r);
     loaded->changed |= loaded->worker->drain_deadline_ms != deadline_ms;

@@ -4,6 +4,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/ecs/instance/status.h"
+#include "server/api/fis/run/drains.h"
 #include "server/api/fis/run/experiment_log.h"
 
 #define ACTIVE   STATE__WORKER_STATUS__WORKER_ACTIVE
@@ -115,7 +116,33 @@ static int begin_drain(struct run *run, Fis__ExperimentAction *action, Experimen
     return err_up(r);
 }
 
-/* A worker that somebody else has activated, drained anew or reclaimed meanwhile stays so. */
+static int give_up_worker(struct run *run, const void *worker_seq)
+{
+    bool has_changed = false;
+
+    for (size_t i = 0; i < run->state->n_steps; i++) {
+        const Fis__ExperimentAction *action = run->shown->actions[i]->value;
+        Experiment__Step *step = run->state->steps[i];
+        size_t kept = 0;
+
+        if (action->state->status != STATUS(running) ||
+            action_type_named(action->action_id)->effect != EFFECT_DRAIN)
+            continue;
+        for (size_t j = 0; j < step->n_worker_seqs; j++)
+            if (step->worker_seqs[j] != *(const uint64_t *)worker_seq)
+                step->worker_seqs[kept++] = step->worker_seqs[j];
+        has_changed |= kept < step->n_worker_seqs;
+        step->n_worker_seqs = kept;
+    }
+    return has_changed ? err_up(run_save(run)) : 0;
+}
+
+int experiments_hear_status(struct apply *a, uint64_t worker_seq)
+{
+    return err_up(runs_each(a, give_up_worker, &worker_seq));
+}
+
+/* A worker that has been reclaimed or deregistered meanwhile stays so. */
 static int end_drain(struct run *run, const Fis__ExperimentAction *action, Experiment__Step *step)
 {
     for (size_t i = 0; i < step->n_worker_seqs; i++) {
