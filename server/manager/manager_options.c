@@ -229,7 +229,7 @@ const struct argp_option manager_flags[] = {
      "and in when it has been below nine tenths of it for so long [300000]", 0},
     {"experiment-limit", OPT_EXPERIMENT_LIMIT, "PERCENT", 0,
      "the share of all tasks, and of all workers, that experiments of the Fault Injection Service "
-     "may hit at once; 0: none [50]",
+     "may hit at once; a service may be hit whole; 0: none [50]",
      0},
     {"capacity-command", OPT_CAPACITY_COMMAND, "COMMAND", 0,
      "adds and removes machines for capacity providers with managed scaling; it gets the arguments "
