@@ -401,6 +401,74 @@ END_TEST
 #define STOP_LATER(tag)                                                                            \
     TASKS(",'resourceTags':{'k':'" tag "'}") ",'actions':{" PAUSE "," STOP(LATER) "}"
 
+#define ALLOW(actions, more) "{`Effect`:`Allow`,`Action`:[" actions "],`Resource`:`*`" more "}"
+#define ALL_BUT(action)      ALLOW("`*`", "") ",{`Effect`:`Deny`,`Action`:`" action "`,`Resource`:`*`}"
+#define IF_TAGGED            ",`Condition`:{`StringEquals`:{`aws:ResourceTag/k`:`v`}}"
+#define SUBNET               TARGET_OF("ec2:subnet", FILTER("AvailabilityZone", "'us-east-1a'"))
+#define PREVIEW              ",'experimentOptions':{'actionsMode':'skip-all'}"
+
+static void allow_only(const char *statements)
+{
+    done(IAM "PutRolePolicy",
+         "{'RoleName':'chaos','PolicyName':'p','PolicyDocument':'{`Version`:`2012-10-17`,`"
+         "Statement`:[%s]}'}",
+         statements);
+}
+
+static const struct {
+    const char *statements, *target;
+    size_t count;
+    const char *lacks; /* If it finds nothing. */
+} views[] = {
+    {ALLOW("`ecs:DescribeTasks`", ""), TASKS(""), 3, ""},
+    {ALLOW("`ecs:DescribeTasks`", IF_TAGGED), TASKS(""), 1, ""},
+    {ALL_BUT("ecs:DescribeTasks"), TASKS(""), 0, "ecs:DescribeTasks"},
+    {ALLOW("`ecs:DescribeClusters`,`ecs:ListContainerInstances`", ""), CLUSTER, 1, ""},
+    {ALL_BUT("ecs:DescribeClusters"), CLUSTER, 0, "ecs:DescribeClusters"},
+    {ALL_BUT("ecs:ListContainerInstances"), CLUSTER, 0, "ecs:ListContainerInstances"},
+    {ALLOW("`ec2:DescribeInstances`", ""), IN_ZONES("'us-east-1a'"), 2, ""},
+    {ALL_BUT("ec2:DescribeInstances"), IN_ZONES("'us-east-1a'"), 0, "ec2:DescribeInstances"},
+    {ALL_BUT("ec2:DescribeInstances"),
+     TARGET_OF("ec2:spot-instance", FILTER("State.Name", "'running'")), 0, "ec2:DescribeInstances"},
+    {ALLOW("`ec2:DescribeSubnets`,`ec2:DescribeInstances`", ""), SUBNET, 2, ""},
+    {ALL_BUT("ec2:DescribeSubnets"), SUBNET, 0, "ec2:DescribeSubnets"},
+    {ALL_BUT("ec2:DescribeInstances"), SUBNET, 0, "ec2:DescribeInstances"},
+};
+
+START_TEST(a_target_finds_only_what_the_role_may_describe)
+{
+    for (int i = 0; i < 2 * ROWS(views); i++) {
+        const int row = i / 2;
+        struct fis_id id = make_template(brief("%s,'actions':{" PAUSE "}", views[row].target));
+
+        allow_only(views[row].statements);
+        id = start_from(id, i % 2 ? "" : PREVIEW);
+        fis_pass(0);
+        ck_assert_msg(count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "",
+                               "resolvedTargets") == views[row].count,
+                      "%s", views[row].statements);
+        if (views[row].count == 0)
+            ck_assert_state(id, NULL, "failed", views[row].lacks);
+        stop_experiment(id);
+    }
+}
+END_TEST
+
+START_TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
+{
+    struct fis_id template = make_template(TASKS("") "," SKIPPING ",'actions':{" STOP("") "}"), id;
+
+    allow_only(ALL_BUT("ecs:StopTask"));
+    id = start_from(template, PREVIEW);
+    fis_pass(0);
+    ck_assert_state(id, NULL, "completed", "");
+    allow_only(ALL_BUT("ecs:DescribeTasks"));
+    id = start_from(template, "");
+    fis_pass(0);
+    ck_assert_state(id, "stop", "skipped", "ecs:DescribeTasks");
+}
+END_TEST
+
 START_TEST(an_experiment_does_only_what_its_role_allows)
 {
     struct fis_id id = make_template(STOP_LATER("v") ",'roleArn':'" ROLE("other") "'");
@@ -409,10 +477,7 @@ START_TEST(an_experiment_does_only_what_its_role_allows)
     take_steps({"POST /experiments", start, 400, "There is no role"});
     make_role("other", "scheduler", "`*`");
     take_steps({"POST /experiments", start, 400, "the Service fis.amazonaws.com"});
-    done(IAM "PutRolePolicy",
-         "{'RoleName':'chaos','PolicyName':'p','PolicyDocument':'{`Version`:`2012-10-17`,`"
-         "Statement`:{`Effect`:`Allow`,`Action`:`ecs:StopTask`,`Resource`:`*`,`Condition`:{`"
-         "StringEquals`:{`aws:ResourceTag/k`:`v`}}}}'}");
+    allow_only(ALLOW("`ecs:DescribeTasks`", "") "," ALLOW("`ecs:StopTask`", IF_TAGGED));
     id = run_experiment(STOP_LATER("w"));
     ck_assert_state(id, NULL, "failed", "ecs:StopTask");
     ck_assert_state(id, "pause", "cancelled", "");
@@ -564,6 +629,8 @@ int main(void)
     tcase_add_test(tc, an_alarm_stops_an_experiment_however_short_it_is);
     tcase_add_test(tc, no_action_starts_long_after_its_time);
     tcase_add_test(tc, the_safety_lever_stops_all_and_lets_none_start);
+    tcase_add_test(tc, a_target_finds_only_what_the_role_may_describe);
+    tcase_add_test(tc, a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see);
     tcase_add_test(tc, an_experiment_does_only_what_its_role_allows);
     tcase_add_test(tc, experiments_together_hit_no_more_than_their_share);
     tcase_add_test(tc, two_that_start_together_do_not_stop_all_tasks);

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "proto/base/mem.h"
 #include "server/api/fis/names.h"
 
 #define PARAMETERS(...) ((const struct parameter[]){__VA_ARGS__, {0}})
@@ -13,22 +14,25 @@
 /* plan/candidates.c gives the values of the paths in this order. */
 static const struct resource_type resource_types[] = {
     {"aws:ec2:instance", RESOURCE_INSTANCE, "A worker that is connected.", "ec2", "instance/",
-     .paths = {INSTANCE_PATHS}},
+     .paths = {INSTANCE_PATHS}, .seen_by = {"ec2:DescribeInstances"}},
     {"aws:ec2:spot-instance", RESOURCE_SPOT_INSTANCE, "A worker of the pool FARGATE_SPOT.", "ec2",
-     "instance/", .paths = {INSTANCE_PATHS}},
+     "instance/", .paths = {INSTANCE_PATHS}, .seen_by = {"ec2:DescribeInstances"}},
     {"aws:ec2:subnet", RESOURCE_SUBNET, "A subnet. It stands for the machines of its zone.", "ec2",
      "subnet/", .paths = {"AvailabilityZone", "VpcId"},
      .parameters =
          PARAMETERS({"availabilityZoneIdentifier", PARAMETER_TEXT, "Its zone.", .fallback = ""},
-                    {"vpc", PARAMETER_TEXT, "The id of its VPC.", .fallback = ""})},
+                    {"vpc", PARAMETER_TEXT, "The id of its VPC.", .fallback = ""}),
+     .seen_by = {"ec2:DescribeSubnets", "ec2:DescribeInstances"}},
     {"aws:ecs:cluster", RESOURCE_CLUSTER, "A cluster.", "ecs", "cluster/",
-     .paths = {"ClusterName", "Status"}},
+     .paths = {"ClusterName", "Status"},
+     .seen_by = {"ecs:DescribeClusters", "ecs:ListContainerInstances"}},
     {"aws:ecs:task", RESOURCE_TASK, "A task that is RUNNING.", "ecs", "task/",
      .paths = {"AvailabilityZone", "LastStatus", "Group", "StartedBy", "TaskDefinitionArn",
                "CapacityProviderName"},
-     .parameters = PARAMETERS(
-         {"cluster", PARAMETER_TEXT, "The name or ARN of its cluster.", .fallback = ""},
-         {"service", PARAMETER_TEXT, "The name or ARN of its service.", .fallback = ""})},
+     .parameters =
+         PARAMETERS({"cluster", PARAMETER_TEXT, "The name or ARN of its cluster.", .fallback = ""},
+                    {"service", PARAMETER_TEXT, "The name or ARN of its service.", .fallback = ""}),
+     .seen_by = {"ecs:DescribeTasks"}},
 
     {"aws:arc:zonal-shift-managed-resource", .kind = RESOURCE_FOREIGN},
     {"aws:ec2:autoscaling-group", .kind = RESOURCE_FOREIGN},
@@ -198,6 +202,12 @@ int resource_type_path(const struct resource_type *type, const char *path)
         if (strcasecmp(type->paths[i], path) == 0)
             return i;
     return -1;
+}
+
+char *resource_type_seen_by(const struct resource_type *type)
+{
+    return type->seen_by[1] ? mem_format("%s and %s", type->seen_by[0], type->seen_by[1])
+                            : mem_string(type->seen_by[0]);
 }
 
 const char *action_parameter(const Fis__ExperimentAction *action, const char *name)

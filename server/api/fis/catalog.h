@@ -25,9 +25,10 @@ struct resource_type {
     const char *name; /* "aws:ecs:task" */
     enum resource_kind kind;
     const char *description;
-    const char *service, *resource;      /* Its ARNs: arn:aws:SERVICE:REGION:ACCOUNT:RESOURCE... */
-    const char *paths[FILTER_PATHS + 1]; /* Of filters, until NULL. */
-    const struct parameter *parameters;  /* Until one without a name; NULL: none. */
+    const char *service, *resource;       /* Its ARNs: arn:aws:SERVICE:REGION:ACCOUNT:RESOURCE... */
+    const char *paths[FILTER_PATHS + 1];  /* Of filters, until NULL. */
+    const struct parameter *parameters;   /* Until one without a name; NULL: none. */
+    const char *seen_by[PERMISSIONS + 1]; /* What the role needs for a target to find one. */
 };
 
 enum effect_kind {
@@ -61,6 +62,9 @@ const struct action_type *action_type_at(size_t index);
 
 /* The index of a filter's path, in letters of any case, among the type's; -1: it has none such. */
 int resource_type_path(const struct resource_type *type, const char *path);
+
+/* The type's seen_by, joined by "and". Gives; NULL: it is foreign. */
+char *resource_type_seen_by(const struct resource_type *type);
 
 /* A parameter of an action of a valid template, or its default. Borrowed; NULL: the action has no
  * such parameter. parameters.h reads numbers and durations. */

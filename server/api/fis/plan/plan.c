@@ -7,6 +7,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/fis/names.h"
 #include "server/api/fis/plan/candidates.h"
+#include "server/api/fis/plan/sight.h"
 #include "server/api/render.h"
 #include "server/api/state/zones.h"
 
@@ -64,6 +65,7 @@ static void list_resolved(struct planning *planning, const Fis__NamedTarget *tar
 static void fail_empty(struct planning *planning, const Fis__NamedTarget *target, size_t found)
 {
     const char *type = target->value->resource_type;
+    scope(text_free) char *rights = resource_type_seen_by(resource_type_named(type));
 
     if (text_same(planning->experiment->experiment_options->empty_target_resolution_mode,
                   EMPTY_SKIPS))
@@ -78,9 +80,10 @@ static void fail_empty(struct planning *planning, const Fis__NamedTarget *target
              mem_format("The target %s is empty: %s of %zu is less than one. Use COUNT(1).",
                         target->name, target->value->selection_mode, found));
     else
-        fail(planning, mem_format("The target %s is empty: no resource of the type %s fits it. "
-                                  "Correct it, or set emptyTargetResolutionMode to skip.",
-                                  target->name, type));
+        fail(planning, mem_format("The target %s is empty: no resource of the type %s fits it, or "
+                                  "the role lacks %s. Correct that, or set "
+                                  "emptyTargetResolutionMode to skip.",
+                                  target->name, type, rights));
 }
 
 /* Does a target of instances mean whole zones? A manager has no tags but that of AWS's scenario,
@@ -140,6 +143,9 @@ static int resolve(struct planning *planning, const Fis__NamedTarget *target,
     size_t found;
     int r = candidates_find(planning->txn, planning->settings, target->value, out);
 
+    if (r == 0)
+        r = sight_narrow(planning->txn, planning->settings, planning->experiment->role_arn,
+                         resource_type_named(target->value->resource_type), out);
     if (r < 0)
         return err_up(r);
     found = out->count;

@@ -90,14 +90,18 @@ static bool may_start(const struct run *run, const Fis__ExperimentAction *action
 static const char *reason_to_skip(const struct run *run, size_t index)
 {
     const struct action_type *type = action_type_named(action_at(run, index)->action_id);
+    scope(text_free) char *rights = NULL;
 
     if (skips_all(run))
         return "The actionsMode is skip-all.";
     if (type->effect == EFFECT_FOREIGN)
         return apply_text(run->a, "Cais does not carry out %s: its target is always empty.",
                           type->id);
-    return type->resource_type && run->state->steps[index]->n_arns == 0 ? "Its target is empty."
-                                                                        : NULL;
+    if (!type->resource_type || run->state->steps[index]->n_arns > 0)
+        return NULL;
+    rights = resource_type_seen_by(resource_type_named(type->resource_type));
+    return apply_text(run->a, "Its target is empty: nothing fits it, or the role lacks %s.",
+                      rights);
 }
 
 /* The role and the managers may have changed since the experiment began. */
