@@ -1,9 +1,11 @@
 /* Tasks, services, load balancers and workers in subnets and security groups that users made. */
+#include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/tables.h"
+#include "server/api/fis/machines/sources.h"
 #include "server/api/state/tables_check.h"
 #include "storage/record.h"
 #include "tests/unit/balancing_calls.h"
@@ -229,6 +231,31 @@ START_TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
     ck_assert_str_eq(attachment->group_ids[!is_first], usual);
     ck_assert_str_eq(attachment->group_ids[is_first], group);
     ck_assert(attachment->public_address && !attachment->ipv6);
+}
+END_TEST
+
+START_TEST(a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers)
+{
+    static const struct {
+        const char *sources;
+        bool adds_task;
+    } rows[] = {{"10.0.0.0/16", true},  {"10.0.1.0/24", true}, {"10.0.1.0/25", false},
+                {"10.0.2.0/24", false}, {"10.0.0.0/8", false}, {"ALL", false}};
+    scope(txn_abort) struct txn *txn = NULL;
+
+    report_address(run_in(own_network()), 1, "10.64.0.2");
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    for (int i = 0; i < ROWS(rows); i++) {
+        Impair__Packets *packets = (void *)message_new(&impair__packets__descriptor);
+        char *problem = NULL;
+
+        ck_assert_int_eq(sources_add(txn, rows[i].sources, packets, &problem), 0);
+        ck_assert_pstr_eq(problem, NULL);
+        ck_assert_msg(packets->n_peers == 1u + rows[i].adds_task, "%s", rows[i].sources);
+        ck_assert(!rows[i].adds_task ||
+                  (packets->peers[1]->address == 0x0a400002 && packets->peers[1]->bits == 32));
+        message_free(&packets->base);
+    }
 }
 END_TEST
 
@@ -823,6 +850,7 @@ int main(void)
 
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, a_task_is_in_the_subnet_of_its_zone_and_in_its_groups);
+    tcase_add_test(tc, a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers);
     tcase_add_test(tc, a_task_has_ipv6_if_its_subnet_has);
     tcase_add_test(tc, a_task_shows_its_subnet_as_it_was_named);
     tcase_add_test(tc, what_is_not_there_or_of_another_vpc_is_refused);

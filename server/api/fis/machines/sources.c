@@ -7,6 +7,8 @@
 #include "proto/codec/message.h"
 #include "proto/network.pb-c.h"
 #include "proto/network/cidr.h"
+#include "proto/network/map_merge.h"
+#include "server/api/ec2/map/map.h"
 #include "server/api/fis/parameters.h"
 #include "storage/record.h"
 
@@ -72,8 +74,50 @@ static int add_worker(void *context, struct txn *txn, struct bytes key, struct b
     return 0;
 }
 
+static bool covers_subnet(const struct cidr *block, const Network__Layout *layout, const char *id)
+{
+    struct cidr own;
+
+    for (size_t i = 0; i < layout->n_subnets; i++)
+        if (strcmp(layout->subnets[i]->id, id) == 0)
+            return cidr_parse(layout->subnets[i]->cidr, &own) && cidr_covers(block, &own);
+    return false;
+}
+
+static void add_cohort(const Network__Cohort *cohort, const struct cidr *block,
+                       Impair__Packets *packets)
+{
+    for (size_t i = 0; i < cohort->n_addresses; i++) {
+        const struct cidr task = cidr_of_tasks(cohort->addresses[i], ADDRESS_BITS, false);
+
+        if (!cidr_covers(block, &task))
+            add_block(packets, cohort->addresses[i], ADDRESS_BITS);
+    }
+}
+
+/* Tasks do not have the addresses of their subnets. *map is read when it is first needed. */
+static int add_with_tasks(struct txn *txn, const struct cidr *block, Network__Map **map,
+                          Impair__Packets *packets)
+{
+    int r = 0;
+
+    add_block(packets, be32_get(block->bytes), block->prefix);
+    if (block->prefix == 0 || block->prefix == ADDRESS_BITS)
+        return 0;
+    if (!*map)
+        r = map_read_members(txn, map);
+    if (r == 0 && !(*map)->layout)
+        r = layout_read(txn, &(*map)->layout);
+    for (size_t i = 0; r == 0 && i < (*map)->n_cohorts; i++)
+        if (covers_subnet(block, (*map)->layout, (*map)->cohorts[i]->attachment->subnet_id))
+            add_cohort((*map)->cohorts[i], block, packets);
+    return err_up(r);
+}
+
 int sources_add(struct txn *txn, const char *list, Impair__Packets *packets, char **out_problem)
 {
+    scope(map_free) Network__Map *map = NULL;
+
     while (packets->n_peers <= SOURCE_BLOCKS_MAX) {
         scope(text_free) char *source = comma_list_next(&list);
         size_t before = packets->n_peers;
@@ -83,7 +127,7 @@ int sources_add(struct txn *txn, const char *list, Impair__Packets *packets, cha
         if (!source)
             return 0;
         if (read_block(source, &block))
-            add_block(packets, be32_get(block.bytes), block.prefix);
+            r = add_with_tasks(txn, &block, &map, packets);
         else
             r = record_walk(txn, TABLE_NETWORK_PEER, &(struct key){0}, 0, add_worker,
                             &(struct zone_walk){source, packets});
@@ -95,7 +139,8 @@ int sources_add(struct txn *txn, const char *list, Impair__Packets *packets, cha
         }
     }
     *out_problem = mem_format("The sources are more than %d blocks, with two for each worker of a "
-                              "zone: name larger CIDR blocks instead.",
+                              "zone and one for each task of a subnet: name larger blocks of real "
+                              "addresses, such as 10.64.0.0/10 for all tasks.",
                               SOURCE_BLOCKS_MAX);
     return 0;
 }

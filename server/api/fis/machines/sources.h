@@ -14,5 +14,6 @@ enum { SOURCE_BLOCKS_MAX = 256 };
 bool sources_are_valid(const char *list);
 
 /* Add a valid list to the peers of a fault on the heap. A zone stands for the addresses that its
- * workers and their tasks have now. If that cannot be done, *out_problem is given a sentence. */
+ * workers and their tasks have now, and a block also for the tasks of the subnets that it covers.
+ * If that cannot be done, *out_problem is given a sentence. */
 int sources_add(struct txn *txn, const char *list, Impair__Packets *packets, char **out_problem);
