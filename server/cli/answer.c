@@ -45,6 +45,12 @@ static int read_length(struct answer *answer, const char *text)
     return 0;
 }
 
+/* What follows 101 is another protocol. */
+static bool is_interim(int status)
+{
+    return status >= 100 && status < 200 && status != 101;
+}
+
 static int read_head(struct answer *answer, const char *head)
 {
     const char *length = header(head, "Content-Length");
@@ -53,11 +59,15 @@ static int read_head(struct answer *answer, const char *head)
     if (strncmp(head, "HTTP/1.", 7) != 0 || strlen(head) < 12 || head[8] != ' ')
         return err_new(-EPROTO);
     answer->status = (int)strtol(head + 9, NULL, 10);
+    if (is_interim(answer->status))
+        return 0;
     if (answer->status < 200 || answer->status > 599)
         return err_new(-EPROTO);
+    answer->keeps_alive = head[7] == '1' && !begins(header(head, "Connection"), "close");
+    if (answer->status == 204 || answer->status == 304)
+        return 0; /* These have no body, whatever their headers say (RFC 9112, 6.3). */
     if (coding && !(answer->takes_chunks && begins(coding, "chunked\r")))
         return err_new(-EPROTO);
-    answer->keeps_alive = head[7] == '1' && !begins(header(head, "Connection"), "close");
     if (coding) {
         answer->chunks = CHUNKS_SIZE;
         return 0;
@@ -84,6 +94,21 @@ static int find_head(struct answer *answer)
         return err_up(r);
     answer->head_len = (size_t)(end + 4 - (char *)answer->bytes.base);
     return 0;
+}
+
+static int find_final_head(struct answer *answer)
+{
+    int r;
+
+    while ((r = find_head(answer)) == 0 && is_interim(answer->status)) {
+        answer->interim_len += answer->head_len;
+        answer->bytes.len -= answer->head_len;
+        memmove(answer->bytes.base, answer->bytes.base + answer->head_len, answer->bytes.len);
+        answer->head_len = 0;
+        if (answer->interim_len > ANSWER_HEAD_MAX)
+            return err_new(-EPROTO);
+    }
+    return r < 0 ? err_up(r) : r;
 }
 
 /* Act on a line between the data of chunks, which ends with "\r\n". Results as of answer_take(). */
@@ -151,7 +176,7 @@ int answer_take(struct answer *answer, const void *base, size_t len)
         drop_body(answer);
     buffer_append(&answer->bytes, base, len);
     if (answer->head_len == 0) {
-        int r = find_head(answer);
+        int r = find_final_head(answer);
 
         if (r != 0)
             return r < 0 ? err_up(r) : ANSWER_PARTIAL;

@@ -2,7 +2,8 @@
  * Parses an HTTP/1.1 response piece by piece, without I/O: bytes in, status and body out.
  *
  * Enough for our own managers and proxies in front of them: the body ends by its length or with the
- * connection. Chunked bodies are refused unless the caller asks for them.
+ * connection. Chunked bodies are refused unless the caller asks for them. Interim answers, such as
+ * 100 and 103, are passed over.
  */
 #pragma once
 
@@ -29,7 +30,8 @@ struct answer {
     bool takes_chunks; /* Set by the caller. The body is decoded in place. */
     bool drops_body;   /* Set by the caller. The body is not kept, and may have any length. */
     struct buffer bytes;
-    size_t head_len; /* 0: the head is incomplete. */
+    size_t interim_len; /* Of the interim answers, which are not among the bytes. */
+    size_t head_len;    /* 0: the head is incomplete. */
     size_t body_len;
     bool until_end;   /* There is no length: the body ends with the connection. */
     bool keeps_alive; /* The connection can be used again. */

@@ -29,7 +29,14 @@ static const struct {
     {"huge length", "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\n", -EPROTO, 200,
      true},
     {"no number", "HTTP/1.1 abc OK\r\n\r\n", -EPROTO, 0, false},
-    {"an interim answer", "HTTP/1.1 100 Continue\r\n\r\n", -EPROTO, 100, false},
+    {"an interim answer", "HTTP/1.1 100 Continue\r\n\r\n", ANSWER_PARTIAL, 100, false},
+    {"behind interim answers",
+     "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nConnection: close\r\n\r\n"
+     "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}",
+     0, 200, true},
+    {"another protocol", "HTTP/1.1 101 Switching Protocols\r\n\r\n", -EPROTO, 101, false},
+    {"no content", "HTTP/1.1 204 No Content\r\n\r\n", 0, 204, true},
+    {"not modified", "HTTP/1.1 304 Not Modified\r\nContent-Length: 2\r\n\r\n", 0, 304, true},
 };
 
 START_TEST(an_answer_is_read_or_refused)
@@ -54,6 +61,7 @@ static const struct {
     const char *body;
 } chunked[] = {
     {CHUNKED "0\r\n\r\n", 0, ""},
+    {"HTTP/1.1 103 Early Hints\r\n\r\n" CHUNKED "1\r\na\r\n0\r\n\r\n", 0, "a"},
     {CHUNKED "2\r\na\r\r\nA;x=y\r\n\r\n23456789\r\n0\r\nLast: word\r\n\r\n", 0, "a\r\r\n23456789"},
     {CHUNKED "2\r\nab\r\n0\r\n", ANSWER_PARTIAL, "ab"},
     {CHUNKED "2\r\nabc\r\n", -EPROTO, "ab"},
@@ -126,6 +134,19 @@ START_TEST(an_endless_head_is_refused)
 }
 END_TEST
 
+START_TEST(endless_interim_answers_are_refused)
+{
+    static const char interim[] = "HTTP/1.1 102 Processing\r\n\r\n";
+    scope(answer_fini) struct answer answer = {0};
+    int r = ANSWER_PARTIAL;
+
+    for (size_t taken = 0; r == ANSWER_PARTIAL && taken < ANSWER_HEAD_MAX * 2UL;
+         taken += strlen(interim))
+        r = answer_take(&answer, interim, strlen(interim));
+    ck_assert_int_eq(r, -EPROTO);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("answer");
@@ -135,5 +156,6 @@ int main(void)
     tcase_add_test(tc, it_does_not_matter_how_the_bytes_are_cut);
     tcase_add_test(tc, the_end_completes_what_has_no_length_only);
     tcase_add_test(tc, an_endless_head_is_refused);
+    tcase_add_test(tc, endless_interim_answers_are_refused);
     return run_cases("cli", tc);
 }

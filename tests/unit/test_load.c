@@ -85,7 +85,8 @@ static struct tally_sum measure(struct places *places, int listener, const char 
     return sum;
 }
 
-#define OK "HTTP/1.1 200 OK\r\n"
+#define OK    "HTTP/1.1 200 OK\r\n"
+#define HINTS "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n"
 
 static const struct {
     const char *answer;
@@ -98,6 +99,9 @@ static const struct {
     {"HTTP/1.1 503 No\r\n\r\n", TALLY_ERROR},
     {OK "Content-Length: 9\r\n\r\nshort", TALLY_REFUSED},
     {"", TALLY_REFUSED},
+    {"HTTP/1.1 100 Continue\r\n\r\n" HINTS OK "\r\n", TALLY_AT_ONCE},
+    {HINTS "HTTP/1.1 500 No\r\n\r\n", TALLY_ERROR},
+    {HINTS, TALLY_REFUSED},
     {NULL, TALLY_HUNG},
 };
 
@@ -290,6 +294,36 @@ START_TEST(a_survey_that_is_held_up_blames_nobody)
 }
 END_TEST
 
+static void answer_as_in_row(void *row)
+{
+    const char *answer = *(const char **)row;
+    int fd = accept(surveyed, NULL, NULL);
+    char request[512];
+
+    if (read(fd, request, sizeof request) > 0 && answer)
+        send(fd, answer, strlen(answer), 0);
+    close(fd);
+}
+
+/* A survey does not look whether a body is whole. */
+START_TEST(a_survey_goes_by_the_final_status)
+{
+    const char *answer = rows[_i].answer;
+    struct places places = {0};
+    char address[sizeof "127.0.0.1:65535"];
+    struct survey_question question = {.address = address};
+    uv_thread_t server;
+
+    surveyed = add_place(&places, true);
+    snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(places.at[0].sin_port));
+    ck_assert_int_eq(uv_thread_create(&server, answer_as_in_row, &answer), 0);
+    survey(&question, 1, LONG_MS);
+    uv_thread_join(&server);
+    ck_assert_int_eq(question.is_answered, answer && strstr(answer, OK));
+    close(surveyed);
+}
+END_TEST
+
 int main(void)
 {
     TCase *load = tcase_create("load");
@@ -302,5 +336,6 @@ int main(void)
     tcase_add_test(load, a_request_that_was_held_up_has_its_whole_timeout);
     tcase_add_loop_test(load, an_answer_may_have_any_length, 0, ROWS(bodies));
     tcase_add_test(load, a_survey_that_is_held_up_blames_nobody);
+    tcase_add_loop_test(load, a_survey_goes_by_the_final_status, 0, ROWS(rows));
     return run_cases("load", load);
 }

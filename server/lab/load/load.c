@@ -196,7 +196,7 @@ static void hear(struct load *load, struct flight *flight)
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (n <= 0 && flight->answer.bytes.len == 0) {
+    if (n <= 0 && flight->answer.bytes.len + flight->answer.interim_len == 0) {
         attempt(load, flight);
         return;
     }

@@ -21,6 +21,7 @@ enum {
 struct head {
     char bytes[sizeof "HTTP/1.1 200" - 1];
     size_t len;
+    bool is_line_empty; /* So far, in an interim answer. */
 };
 
 /* Begin to connect. Gives the socket; -1: it has failed. */
@@ -38,12 +39,23 @@ static int dial(const char *address)
     return -1;
 }
 
-static bool is_success(const struct head *head)
+/* The first digit of the status; 0: there is none. */
+static int class_of(const struct head *head)
 {
-    char first_digit = head->bytes[sizeof "HTTP/1.1 " - 1];
+    bool has_status = head->len == sizeof head->bytes && memcmp(head->bytes, "HTTP/1.", 7) == 0;
 
-    return head->len == sizeof head->bytes && memcmp(head->bytes, "HTTP/1.", 7) == 0 &&
-           first_digit >= '1' && first_digit <= '3';
+    return has_status ? head->bytes[sizeof "HTTP/1.1 " - 1] - '0' : 0;
+}
+
+/* An interim answer, such as 103, ends with an empty line, and the next answer follows it. */
+static void take(struct head *head, char byte)
+{
+    if (head->len < sizeof head->bytes)
+        head->bytes[head->len++] = byte;
+    else if (byte == '\n' && head->is_line_empty)
+        *head = (struct head){0};
+    else if (byte != '\r')
+        head->is_line_empty = byte == '\n';
 }
 
 /* Returns whether more is to come. An answer is read to its end, so that servers do not log a
@@ -53,8 +65,8 @@ static bool receive(int fd, struct head *head)
     char bytes[READ_BYTES];
     ssize_t n = recv(fd, bytes, sizeof bytes, 0);
 
-    for (ssize_t i = 0; i < n && head->len < sizeof head->bytes; i++)
-        head->bytes[head->len++] = bytes[i];
+    for (ssize_t i = 0; i < n && (head->len < sizeof head->bytes || class_of(head) == 1); i++)
+        take(head, bytes[i]);
     return n > 0 || (n < 0 && errno == EAGAIN);
 }
 
@@ -96,7 +108,7 @@ void survey(struct survey_question *questions, size_t count, unsigned timeout_ms
         left_ms -= MIN(now_ms - began_ms, ROUND_MAX_MS);
     }
     for (size_t i = 0; i < count; i++) {
-        questions[i].is_answered = is_success(&heads[i]);
+        questions[i].is_answered = class_of(&heads[i]) == 2 || class_of(&heads[i]) == 3;
         if (lines[i].fd >= 0)
             close(lines[i].fd);
     }
