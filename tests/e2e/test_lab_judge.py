@@ -80,6 +80,9 @@ def test_requests_are_counted_as_users_count_them(tmp_path):
         wait 300ms
         expect front answers 99%                 # no
         heal
+        wait until every service stable
+        kill one of back
+        expect some task restarted within 30s
         """)
     assert re.search(r"to its load balancer, http://127\.", said), said
     assert re.search(r"NO: [\d.]+% answered in time: \d+ requests, .* not \(.*\d+ hung\)", said), said
@@ -194,7 +197,9 @@ def test_a_value_that_no_client_wrote_is_not_linearizable(lab, tmp_path):
 def test_an_outage_before_the_first_write_is_a_gap(tmp_path):
     play(tmp_path, """
         managers 1; workers 0
-        stop m1; wait 1s; cont m1
+        stop m1; wait 1500ms; cont m1
+        wait until leader
+        expect new leader                        # no
         service web count 0; scale web 0
         wait 500ms
         expect history gap under 1s              # no
@@ -202,7 +207,12 @@ def test_an_outage_before_the_first_write_is_a_gap(tmp_path):
 
 
 def test_a_leader_that_is_stopped_does_not_lead(tmp_path):
-    assert "did not recover in" in play(tmp_path, "managers 1; workers 0; stop m1")
+    assert "did not recover in" in play(tmp_path, """
+        managers 1; workers 0
+        expect new leader                        # no
+        stop m1
+        expect leader                            # no
+        """)
 
 
 def test_the_seed_chooses_the_chaos(tmp_path):

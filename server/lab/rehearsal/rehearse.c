@@ -54,7 +54,10 @@ bool rehearse(const struct scenario *scenario, const struct rehearsal_options *o
                                   .options = *options,
                                   .api = {options->endpoint, PLAY_API_MS, false},
                                   .account = account};
+    json_t *status = play_status(&rehearsal);
 
+    play_note_term(&rehearsal, status);
+    json_decref(status);
     rng_seed(&rehearsal.rng, options->seed);
     if (scenario->has_history)
         rehearsal.history = history_new(scenario->layout, account->began_ms, options->seed);

@@ -51,7 +51,7 @@ enum scenario_kind {
 
 enum scenario_condition {
     SCENARIO_LEADER,
-    SCENARIO_NEW_LEADER, /* In a later term than before the last order. */
+    SCENARIO_NEW_LEADER, /* In a later term than the last leader before the last order. */
     SCENARIO_RUNNING,    /* `count` tasks of `service` are running, in `zone` if that is set. */
     SCENARIO_ANSWERS,    /* All desired tasks of `service` are running and answer by HTTP. */
     SCENARIO_RESTARTED,  /* No task of `service` was restarted since all were last seen running. */

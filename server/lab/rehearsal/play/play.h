@@ -37,7 +37,7 @@ struct rehearsal {
     bool interrupted;
     struct rng rng;
     char old[TARGET_PLACE_SIZE]; /* The last random choice; "": none. */
-    json_int_t term;             /* Before the last order. */
+    json_int_t term;             /* Of the last leader before the last order. */
     struct played_service services[SCENARIO_SERVICES_MAX];
     struct history *history; /* NULL: the scenario does not ask for one. */
 };
@@ -54,6 +54,10 @@ bool play_rest(struct rehearsal *rehearsal, unsigned ms);
 
 /* The lab's status; NULL: no answer. Gives. */
 json_t *play_status(const struct rehearsal *rehearsal);
+
+/* Take the status's leader as the one that a new leader follows. Without a leader the earlier one
+ * stays, since the status then has the term of a candidate, or none. */
+void play_note_term(struct rehearsal *rehearsal, const json_t *status);
 
 /* Carry out an order, a fault or its healing, and tell nothing. Appends the lab's lines to `said`.
  * Returns NULL, or gives a sentence that says why it was not done. */

@@ -21,16 +21,33 @@ static bool is_text(const json_t *object, const char *key, const char *text)
 
 /* ---- of the cluster */
 
+/* The lab names a leader that is stopped until its own look at it has timed out. */
+static const char *running_leader(const json_t *status)
+{
+    const char *leader = reply_text(status, "leader");
+    const json_t *manager;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "managers"), i, manager)
+    {
+        if (leader && is_text(manager, "name", leader) && is_text(manager, "state", "running"))
+            return leader;
+    }
+    return NULL;
+}
+
 static bool leads(struct rehearsal *rehearsal, bool must_be_new, struct buffer *out)
 {
     json_t *status = play_status(rehearsal);
-    const char *leader = reply_text(status, "leader");
+    const char *leader = running_leader(status);
     json_int_t term = reply_number(status, "term");
 
     if (leader)
         buffer_append_format(out, "%s leads, term %lld", leader, (long long)term);
     else
         buffer_append_text(out, "nobody leads");
+    if (leader && must_be_new && term <= rehearsal->term)
+        buffer_append_text(out, ", as before");
     json_decref(status);
     return leader && (!must_be_new || term > rehearsal->term);
 }
@@ -259,19 +276,19 @@ static bool holds_of_service(struct rehearsal *rehearsal, const struct scenario_
     return is_so;
 }
 
-/* Of the services that statements have named so far. */
+/* Of the services that statements have named so far. One is enough for `some task`. */
 static bool holds_of_each(struct rehearsal *rehearsal, const struct scenario_step *step,
                           struct buffer *out)
 {
-    bool is_so = step->service_count > 0;
+    size_t held = 0;
 
-    if (!is_so)
+    if (step->service_count == 0)
         buffer_append_text(out, "the scenario has named no service");
     for (size_t i = 0; i < step->service_count; i++) {
         buffer_append_format(out, "%s%s: ", i ? "; " : "", rehearsal->scenario->services[i]);
-        is_so = holds_of_service(rehearsal, step, i, out) && is_so;
+        held += holds_of_service(rehearsal, step, i, out);
     }
-    return is_so;
+    return held > 0 && (held == step->service_count || step->condition == SCENARIO_SOME_RESTARTED);
 }
 
 /* ---- of requests */

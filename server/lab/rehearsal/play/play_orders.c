@@ -33,6 +33,12 @@ json_t *play_status(const struct rehearsal *rehearsal)
     return status;
 }
 
+void play_note_term(struct rehearsal *rehearsal, const json_t *status)
+{
+    if (reply_text(status, "leader"))
+        rehearsal->term = reply_number(status, "term");
+}
+
 /* ---- what the words mean now */
 
 /* Choose a running node at random; NULL: none. */
@@ -157,7 +163,7 @@ char *play_order_quietly(struct rehearsal *rehearsal, const struct scenario_step
     json_t *status = play_status(rehearsal);
     char *error;
 
-    rehearsal->term = reply_number(status, "term");
+    play_note_term(rehearsal, status);
     if (step->kind == SCENARIO_FAULT)
         error = send_order(rehearsal,
                            json_pack("{s:s, s:[o], s:s, s:I}", "verb", "inject", "args",
