@@ -99,7 +99,7 @@ static void has(const char *text, const char *what)
 
 static void check_recovery(enum recovery_outcome outcome, unsigned ms, const char *cause)
 {
-    struct disturbances found = disturbances_find(scenario, &watched, account.tallies);
+    struct disturbances found = disturbances_find(scenario, &watched, &account);
     struct recovery recovery = recovery_of(&found, 2000, 6000);
 
     ck_assert_int_eq(recovery.outcome, outcome);
@@ -193,6 +193,60 @@ START_TEST(lost_requests_are_a_disturbance)
     check_recovery(RECOVERY_RECOVERED, 700, "web lost requests");
     load(500, 2000, END_MS, TALLY_ERROR);
     check_recovery(RECOVERY_UNRECOVERED, 8000, "web lost requests");
+}
+END_TEST
+
+/* The load loses requests from 2 s on, until it is switched off. */
+static const struct {
+    unsigned off_ms;
+    struct service_look looks[LOOKS_MAX];
+    int fault_ended_ms; /* 0: it stays. */
+    enum recovery_outcome outcome;
+    unsigned ms;
+} switched_off[] = {
+    {8000, {LOOK(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
+    {3000, {LOOK(1, 3, 3, 0)}, 8500, RECOVERY_RECOVERED, 6500},
+    {8000, {LOOK(1, 3, 3, 0)}, 2001, RECOVERY_RECOVERED, 6000},
+    {8000, {LOOK(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
+    {3000, {LOOK(1, 3, 3, 0)}, 0, RECOVERY_UNRECOVERED, 8000},
+    /* The watch sees the same trouble, and its end. */
+    {8000,
+     {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1), LOOK(9000, 3, 3, 0)},
+     0,
+     RECOVERY_RECOVERED,
+     7000},
+    {8000, {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1)}, 8500, RECOVERY_UNRECOVERED, 8000},
+    /* What the watch saw was over long before. */
+    {8000,
+     {LOOK(1, 3, 3, 0), LOOK(2100, 3, 3, 1), LOOK(3000, 3, 3, 0)},
+     0,
+     RECOVERY_UNRECOVERED,
+     8000},
+};
+
+START_TEST(to_switch_a_load_off_neither_mends_nor_breaks)
+{
+    struct disturbances found;
+    struct recovery recovery;
+
+    load(500, 2000, END_MS, TALLY_ERROR);
+    account.tallies[0].count = switched_off[_i].off_ms / 10;
+    account.tallies[0].off_us = switched_off[_i].off_ms * UINT64_C(1000);
+    see_service(switched_off[_i].looks);
+    see_fault("inject", "loss web 30%", 2000, switched_off[_i].fault_ended_ms);
+    found = disturbances_find(scenario, &watched, &account);
+    recovery = recovery_of(&found, 2000, END_MS);
+    ck_assert_int_eq(recovery.outcome, switched_off[_i].outcome);
+    ck_assert_uint_eq(recovery.ms, switched_off[_i].ms);
+    disturbances_fini(&found);
+}
+END_TEST
+
+START_TEST(the_wait_for_the_last_requests_that_hang_is_no_recovery)
+{
+    load(5000 * 1000, 2000, END_MS, TALLY_HUNG);
+    watched.end_ms += 5000;
+    check_recovery(RECOVERY_UNRECOVERED, 13000, "web lost requests");
 }
 END_TEST
 
@@ -452,6 +506,9 @@ int main(void)
     tcase_add_test(report, a_service_that_speaks_no_http_is_counted);
     tcase_add_test(report, an_election_between_two_looks_is_a_disturbance);
     tcase_add_test(report, lost_requests_are_a_disturbance);
+    tcase_add_loop_test(report, to_switch_a_load_off_neither_mends_nor_breaks, 0,
+                        ROWS(switched_off));
+    tcase_add_test(report, the_wait_for_the_last_requests_that_hang_is_no_recovery);
     tcase_add_test(report, faults_have_their_statements_and_spans);
     tcase_add_test(report, a_service_whose_tasks_hang_has_not_always_answered);
     tcase_add_test(report, load_is_told_and_drawn);

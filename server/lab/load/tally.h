@@ -38,8 +38,9 @@ struct tally_request {
 struct tally {
     struct tally_request *requests; /* In the order in which they ended. */
     size_t count, capacity;
-    size_t dropped; /* Requests beyond TALLY_REQUESTS_MAX, which no sum includes. */
-    bool is_direct; /* There was no load balancer: the requests went to the tasks in turn. */
+    size_t dropped;  /* Requests beyond TALLY_REQUESTS_MAX, which no sum includes. */
+    uint64_t off_us; /* When a statement switched the load off for good; 0: it ran to the end. */
+    bool is_direct;  /* There was no load balancer: the requests went to the tasks in turn. */
 };
 
 /* The requests that were due from from_us on, and before until_us. */

@@ -3,12 +3,12 @@
 #include <stdio.h>
 
 #include "proto/base/mem.h"
+#include "server/cli/reply.h"
 
 enum {
-    SEEN_MS = 100,       /* A request that is open for this long is taken to have met its fault. */
-    NEXT_LOOK_MS = 150,  /* The next look at something that is amiss comes within this time. */
-    LOSING_BUCKETS = 3,  /* A load that lost requests this near to its end is still losing, */
-    LOAD_ENDS_MS = 2500, /* if that end is this near to the rehearsal's. */
+    SEEN_MS = 100,      /* A request that is open for this long is taken to have met its fault. */
+    NEXT_LOOK_MS = 150, /* The next look at something that is amiss comes within this time. */
+    LOSING_BUCKETS = 3, /* A load that lost requests this near to its end is still losing. */
 };
 
 static struct disturbance *add(struct disturbances *found, unsigned from_ms, unsigned until_ms)
@@ -126,7 +126,8 @@ static size_t bucket_of(const struct tally_request *request)
     return us / 1000 / TALLY_BUCKET_MS;
 }
 
-static void find_losses(const struct tally *tally, const char *name, unsigned end_ms,
+/* Returns whether the load lost requests up to its end. That is the last disturbance then. */
+static bool find_losses(const struct tally *tally, const char *name, unsigned end_ms,
                         struct disturbances *found)
 {
     size_t count = end_ms / TALLY_BUCKET_MS + 1, last = 0, last_lost = 0;
@@ -152,25 +153,85 @@ static void find_losses(const struct tally *tally, const char *name, unsigned en
         one->until_ms = until_ms < end_ms ? until_ms : end_ms;
         last_lost = i;
     }
-    if (one && last - last_lost < LOSING_BUCKETS && one->until_ms + LOAD_ENDS_MS >= end_ms) {
-        one->lasts = true;
-        one->until_ms = end_ms;
-    }
     free(has_lost);
+    return one && last - last_lost < LOSING_BUCKETS;
+}
+
+/* Whether one of the shortages was there when the loss ended. */
+static bool was_watched(const struct disturbance *shortages, size_t count,
+                        const struct disturbance *loss)
+{
+    const unsigned near_ms = LOSING_BUCKETS * TALLY_BUCKET_MS;
+
+    for (const struct disturbance *one = shortages; one < shortages + count; one++)
+        if (one->from_ms <= loss->until_ms + near_ms && one->until_ms + near_ms >= loss->until_ms)
+            return true;
+    return false;
+}
+
+/* When the first of the faults ended that were in force at a time. That time itself if there was
+ * none; INT64_MAX if all of them stayed. */
+static int64_t first_relief_ms(const json_t *fault_log, int64_t at_ms)
+{
+    int64_t relief_ms = INT64_MAX;
+    bool is_any_in_force = false;
+    const json_t *fault;
+    size_t i;
+
+    json_array_foreach(json_object_get(fault_log, "faults"), i, fault)
+    {
+        int64_t ended_ms =
+            json_object_get(fault, "endedMs") ? reply_number(fault, "endedMs") : INT64_MAX;
+
+        if (reply_number(fault, "beganMs") > at_ms || ended_ms < at_ms)
+            continue;
+        is_any_in_force = true;
+        relief_ms = ended_ms < relief_ms ? ended_ms : relief_ms;
+    }
+    return is_any_in_force ? relief_ms : at_ms;
+}
+
+/* Let a loss that nothing measured any more go on until then. */
+static void prolong(struct disturbance *loss, int64_t until_ms, unsigned end_ms)
+{
+    loss->lasts = until_ms >= end_ms;
+    if (until_ms > loss->until_ms)
+        loss->until_ms = loss->lasts ? end_ms : (unsigned)until_ms;
 }
 
 /* ---- all together */
 
+static void find_of_service(const struct watched *watched, const struct account *account,
+                            size_t service, const char *name, struct disturbances *found)
+{
+    const struct tally *tally = &account->tallies[service];
+    int64_t off_ms = account->began_ms + (int64_t)(tally->off_us / 1000);
+    size_t first = found->count, shortages;
+    struct disturbance *loss;
+
+    find_shortages(&watched->services[service], name, watched->end_ms, found);
+    shortages = found->count - first;
+    if (!find_losses(tally, name, watched->end_ms, found))
+        return;
+    loss = &found->all[found->count - 1];
+    if (tally->off_us == 0) {
+        prolong(loss, watched->end_ms, watched->end_ms);
+        return;
+    }
+    if (was_watched(found->all + first, shortages, loss))
+        return;
+    prolong(loss, first_relief_ms(watched->fault_log, off_ms) - account->began_ms, watched->end_ms);
+    snprintf(loss->cause, sizeof loss->cause, "%s lost requests until its load was off", name);
+}
+
 struct disturbances disturbances_find(const struct scenario *scenario,
-                                      const struct watched *watched, const struct tally *tallies)
+                                      const struct watched *watched, const struct account *account)
 {
     struct disturbances found = {0};
 
     find_leaderless(watched, &found);
-    for (size_t i = 0; i < scenario->service_count; i++) {
-        find_shortages(&watched->services[i], scenario->services[i], watched->end_ms, &found);
-        find_losses(&tallies[i], scenario->services[i], watched->end_ms, &found);
-    }
+    for (size_t i = 0; i < scenario->service_count; i++)
+        find_of_service(watched, account, i, scenario->services[i], &found);
     return found;
 }
 

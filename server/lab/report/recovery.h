@@ -5,14 +5,18 @@
  * A disturbance counts for the faults that began last before it, and for those that begin while it
  * lasts. A service that merely grows is not disturbed. One that never answers over HTTP is judged
  * by its count of running tasks.
+ *
+ * A load that is switched off while it loses requests does not show when that ends. If the watch
+ * saw the service amiss then, the watch tells. Otherwise it lasts until one of the faults ends that
+ * were in force then.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "server/lab/load/tally.h"
 #include "server/lab/rehearsal/scenario.h"
+#include "server/lab/rehearsal/timeline.h"
 #include "server/lab/rehearsal/watch.h"
 
 enum {
@@ -41,9 +45,9 @@ struct recovery {
     const char *cause; /* What was amiss last, borrowed from the disturbances; NULL: nothing. */
 };
 
-/* There is a tally for each service of the scenario. Gives. */
+/* Gives. */
 struct disturbances disturbances_find(const struct scenario *scenario,
-                                      const struct watched *watched, const struct tally *tallies);
+                                      const struct watched *watched, const struct account *account);
 void disturbances_fini(struct disturbances *disturbances);
 
 /* Of a fault that began at from_ms. until_ms: when the next one began that does not act together

@@ -114,8 +114,7 @@ void result_add_faults(const struct playing *playing, json_t *result)
         .playing = playing,
         .entries = json_object_get(playing->watched->fault_log, "faults"),
         .statements = json_object_get(result, "statements"),
-        .disturbances =
-            disturbances_find(playing->scenario, playing->watched, playing->account->tallies),
+        .disturbances = disturbances_find(playing->scenario, playing->watched, playing->account),
         .counts = json_object(),
     };
     json_t *faults = json_array();

@@ -25,6 +25,7 @@ struct played_service {
     struct discovery *tasks;     /* unless this is set. */
     char *why_direct;            /* Why it got no load balancer; NULL: that was not tried. */
     uint64_t from_us;            /* Expectations count the requests from this time on. */
+    uint64_t off_us;             /* As in struct tally. */
     uint64_t first_key;          /* Of a store's writes. */
 };
 

@@ -327,10 +327,14 @@ void play_load(struct rehearsal *rehearsal, const struct scenario_step *step)
     if (!played->load && (step->load.rate == 0 || !open_load(rehearsal, step)))
         return;
     from_us = load_follow(played->load, &step->load);
-    if (step->load.rate > 0)
+    if (step->load.rate > 0) {
         played->from_us = from_us;
-    else
-        tell_sum(rehearsal, step->service);
+        played->off_us = 0;
+        return;
+    }
+    if (played->off_us == 0)
+        played->off_us = from_us;
+    tell_sum(rehearsal, step->service);
 }
 
 void play_end_loads(struct rehearsal *rehearsal)
@@ -345,6 +349,7 @@ void play_end_loads(struct rehearsal *rehearsal)
             settle(rehearsal, played->load);
             load_close(played->load, &rehearsal->account->tallies[i]);
             rehearsal->account->tallies[i].is_direct = played->tasks != NULL;
+            rehearsal->account->tallies[i].off_us = played->off_us;
         }
         discovery_free(played->tasks);
         free(played->why_direct);
