@@ -358,13 +358,24 @@ START_TEST(a_lab_of_both_kinds_has_either)
 }
 END_TEST
 
+static const struct {
+    const char *text;
+    bool preloads;
+} preloading[] = {
+    {"no-descriptors w1", false},
+    {"slow-disk w1 for 1s", true},
+    {"chaos 9 faults in 9s", true},
+    {"chaos 9 faults in 9s of kill clock-jump", true},
+    {"chaos 9 faults in 9s of brown-out", true},
+    {"chaos 9 faults in 9s of kill cut fail-power", false},
+    {"chaos 9 faults in 9s of control-plane", false},
+};
+
 START_TEST(only_a_lab_that_needs_it_preloads_its_tasks)
 {
-    scope(scenario_free) struct scenario *plain = read_well("no-descriptors w1");
-    scope(scenario_free) struct scenario *slow = read_well("slow-disk w1 for 1s");
+    scope(scenario_free) struct scenario *scenario = read_well(preloading[_i].text);
 
-    ck_assert(!plain->layout->options.preload_tasks);
-    ck_assert(slow->layout->options.preload_tasks);
+    ck_assert_int_eq(scenario->layout->options.preload_tasks, preloading[_i].preloads);
 }
 END_TEST
 
@@ -405,7 +416,7 @@ int main(void)
     tcase_add_loop_test(scenario, what_is_wrong_is_named_with_its_line, 0, ROWS(wrong));
     tcase_add_test(scenario, a_lab_that_runs_is_as_it_is);
     tcase_add_test(scenario, a_lab_of_both_kinds_has_either);
-    tcase_add_test(scenario, only_a_lab_that_needs_it_preloads_its_tasks);
+    tcase_add_loop_test(scenario, only_a_lab_that_needs_it_preloads_its_tasks, 0, ROWS(preloading));
     tcase_add_test(scenario, there_are_limits);
     return run_cases("scenario", scenario);
 }

@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "server/lab/faults/fault.h"
 #include "server/lab/rehearsal/chaos_menu.h"
 #include "server/lab/rehearsal/read/reading.h"
 
@@ -39,6 +40,19 @@ static bool needs_relay(struct chaos_choice choice)
     return !choice.of_managers && (!choice.named || (choice.named & of_traffic));
 }
 
+/* Whether it may draw a fault of disks or clocks where tasks run. */
+static bool needs_preload(struct chaos_choice choice)
+{
+    for (size_t i = 0; i < chaos_menu_count; i++) {
+        const struct fault_kind *kind = fault_kind_named(chaos_menu[i].kind);
+
+        if (kind && kind->preloads && chaos_menu[i].aim != CHAOS_MANAGER &&
+            chaos_menu_has(choice, i))
+            return true;
+    }
+    return false;
+}
+
 void reading_chaos(struct reading *reading)
 {
     struct scenario_step *step = last_step(reading);
@@ -57,4 +71,6 @@ void reading_chaos(struct reading *reading)
         step->chaos = read_kinds(words);
     if (!reading->runs && needs_relay(step->chaos))
         reading->scenario->layout->options.relay = true;
+    if (!reading->runs && needs_preload(step->chaos))
+        reading->scenario->layout->options.preload_tasks = true;
 }
