@@ -90,12 +90,12 @@ def test_the_samples_find_what_a_change_breaks(project):
 
 def test_an_interrupted_run_writes_its_reports(project):
     for name in "ab":
-        (project / f"{name}.lab").write_text("managers 1; workers 0\nwait until leader\nwait until web running 1 within 10min\n")
+        (project / f"{name}.lab").write_text("managers 1; workers 0\nwait until leader\nwait until new leader within 10min\n")
     git = ["git", "-C", project, "-c", "user.name=test", "-c", "user.email=test@localhost"]
     for words in (["init", "-q"], ["add", "a.lab"], ["commit", "-qm", "a"]):
         subprocess.run(git + words, check=True)
     with start(project, "cais lab run a.lab b.lab ./a.lab --json-file r.json --junit r.xml -r r.html") as running:
-        assert any("wait until web" in line for line in running.stdout)
+        assert any("wait until new" in line for line in running.stdout)
         running.send_signal(signal.SIGTERM)
         out = running.stdout.read()
         assert running.wait(60) == 1

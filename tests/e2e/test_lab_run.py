@@ -64,6 +64,9 @@ def test_a_file_that_makes_no_sense_starts_nothing(run):
     done = run("service web count 2\nkil leader\n")
     assert (done.returncode, done.stdout) == (2, "")
     assert "line 2: kil: there is no such word" in done.stderr
+    done = run("service web count 2\nwait until wbe stable\n")
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "line 2: wbe: no such service; the scenario makes web" in done.stderr
 
 
 def test_an_interrupted_run_clears_up(tmp_path):
@@ -91,6 +94,7 @@ def test_a_lab_that_runs_is_used_and_runs_on(lab, run, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     wait_until("its tasks run on", lambda: len(lab.tasks()) == 3, 10)
     assert "the lab that runs has 6" in run("workers 2\nheal\n", "--dir", lab.directory).stderr
+    assert "there is no service wbe; the cluster default has web" in run("expect wbe stable\n", "--dir", lab.directory).stdout
     nowhere = run("heal\n", "--dir", Lab(tmp_path / "nowhere").directory)
     assert nowhere.returncode == 1
     assert "no lab is running" in nowhere.stderr

@@ -327,6 +327,30 @@ START_TEST(what_is_wrong_is_named_with_its_line)
 }
 END_TEST
 
+static const struct {
+    const char *text;
+    const char *problem; /* Begins so; NULL: none. */
+} named[] = {
+    {"service web count 1; store db\nwait until wbe stable", "line 2: wbe: no such service; the scenario makes web, db,"},
+    {"expect every task of web answers", "line 1: web: no such service; the scenario makes none,"},
+    {"service web count 1; load Web 1/s", "line 1: Web: no such service"},
+    {"service web count 1; deploy wbe", "line 1: wbe: no such service"},
+    {"service front calls bakc; service back count 1", "line 1: bakc: no such service"},
+    {"wait until web stable\nservice web count 1", "line 1: `service web` has to come first"},
+    {"service front calls back; scale back 1; wait until back stable; expect leader", NULL},
+};
+
+START_TEST(a_new_lab_has_only_the_services_that_are_made)
+{
+    scope(scenario_free) struct scenario *scenario = read_well(named[_i].text);
+    scope(text_free) char *problem = scenario_check_services(scenario);
+
+    if (problem && named[_i].problem && strlen(problem) > strlen(named[_i].problem))
+        problem[strlen(named[_i].problem)] = '\0';
+    ck_assert_pstr_eq(problem, named[_i].problem);
+}
+END_TEST
+
 START_TEST(a_lab_that_runs_is_as_it_is)
 {
     struct scenario *scenario = NULL;
@@ -414,6 +438,7 @@ int main(void)
     tcase_add_test(scenario, chaos_forgets_no_kind);
     tcase_add_test(scenario, services_are_told_apart_by_name);
     tcase_add_loop_test(scenario, what_is_wrong_is_named_with_its_line, 0, ROWS(wrong));
+    tcase_add_loop_test(scenario, a_new_lab_has_only_the_services_that_are_made, 0, ROWS(named));
     tcase_add_test(scenario, a_lab_that_runs_is_as_it_is);
     tcase_add_test(scenario, a_lab_of_both_kinds_has_either);
     tcase_add_loop_test(scenario, only_a_lab_that_needs_it_preloads_its_tasks, 0, ROWS(preloading));

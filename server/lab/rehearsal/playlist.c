@@ -80,6 +80,8 @@ static bool add_text(struct playlist *playlist, const char *path, const struct s
     if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
         text += strlen(BYTE_ORDER_MARK);
     problem = scenario_read(text, playlist->options, playlist->runs, &scenario);
+    if (!problem && !playlist->runs)
+        problem = scenario_check_services(scenario);
     if (!problem)
         problem = definition_read_all(scenario, path);
     if (problem)

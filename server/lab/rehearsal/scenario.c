@@ -409,6 +409,40 @@ char *scenario_read(const char *text, const struct layout_options *options, bool
     return reading.words.problem;
 }
 
+static char *tell_unmade(const struct scenario *scenario, unsigned line, size_t service)
+{
+    const char *name = scenario->services[service];
+    scope(buffer_fini) struct buffer made = {0};
+
+    if (scenario->uses[service].is_made)
+        return mem_format("line %u: `service %s` has to come first", line, name);
+    for (size_t i = 0; i < scenario->service_count; i++)
+        if (scenario->uses[i].is_made)
+            buffer_append_format(&made, "%s%s", made.len > 0 ? ", " : "", scenario->services[i]);
+    return mem_format("line %u: %s: no such service; the scenario makes %s, and only with --dir it "
+                      "has those of a lab that runs",
+                      line, name, made.len > 0 ? buffer_text(&made) : "none");
+}
+
+/* A sample may call a service that is made after it. */
+char *scenario_check_services(const struct scenario *scenario)
+{
+    bool is_there[SCENARIO_SERVICES_MAX] = {0};
+
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct scenario_step *step = &scenario->steps[i];
+
+        if (step->service == SCENARIO_EVERY)
+            continue;
+        is_there[step->service] |= step->kind == SCENARIO_SERVICE;
+        if (!is_there[step->service])
+            return tell_unmade(scenario, step->line, step->service);
+        if (step->program.calls > 0 && !scenario->uses[step->program.callee].is_made)
+            return tell_unmade(scenario, step->line, step->program.callee);
+    }
+    return NULL;
+}
+
 void scenario_free(struct scenario *scenario)
 {
     if (!scenario)

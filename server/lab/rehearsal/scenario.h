@@ -93,6 +93,7 @@ struct scenario_program {
 
 /* What all statements together do with a service, which decides how it is made. */
 struct scenario_use {
+    bool is_made; /* By a statement, unless the lab has it. */
     bool is_loaded, is_called, is_store;
     bool calls;        /* It is a sample that does. */
     bool is_users;     /* It runs a command or a definition of the user's. */
@@ -143,5 +144,9 @@ struct scenario {
 char *scenario_read(const char *text, const struct layout_options *options, bool runs,
                     struct scenario **out);
 void scenario_free(struct scenario *scenario);
+
+/* A new lab has only the services that the scenario makes. Returns NULL, or gives a sentence with
+ * the first line that needs another one. */
+char *scenario_check_services(const struct scenario *scenario);
 
 SCOPED(struct scenario *, scenario_free);

@@ -12,7 +12,7 @@
 #include "server/lab/load/writes.h"
 #include "server/lab/rehearsal/play/play.h"
 
-enum { TASK_MS = 2000, KEYS_MS = 10 * 1000 };
+enum { TASK_MS = 2000, KEYS_MS = 10 * 1000, NAMES_MS = 500, NAMES_MOST = 100 };
 
 static bool is_text(const json_t *object, const char *key, const char *text)
 {
@@ -398,12 +398,43 @@ static void append_trouble(struct rehearsal *rehearsal, const struct scenario_st
     }
 }
 
+/* If a lab that ran before lacks the step's service: gives a sentence with those that it has. Else,
+ * or if that is not known, NULL. */
+static char *absence_of(const struct rehearsal *rehearsal, const struct scenario_step *step)
+{
+    const struct service_api api = {rehearsal->options.endpoint, NAMES_MS, false};
+    scope(buffer_fini) struct buffer others = {0};
+    const json_t *other;
+    const char *name;
+    json_t *names;
+    bool is_absent;
+    size_t i;
+
+    if (step->service == SCENARIO_EVERY || rehearsal->scenario->uses[step->service].is_made)
+        return NULL;
+    name = rehearsal->scenario->services[step->service];
+    names = service_names(&api, NAMES_MOST);
+    is_absent = names && json_array_size(names) < NAMES_MOST;
+    json_array_foreach(names, i, other)
+    {
+        is_absent = is_absent && strcmp(json_string_value(other), name) != 0;
+        buffer_append_format(&others, "%s%s", i ? ", " : "", json_string_value(other));
+    }
+    json_decref(names);
+    return is_absent ? mem_format("there is no service %s; the cluster default has %s", name,
+                                  others.len > 0 ? buffer_text(&others) : "none")
+                     : NULL;
+}
+
 void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
     int64_t until = account_now_ms() + (step->condition == SCENARIO_KEPT ? 0 : step->ms);
     scope(buffer_fini) struct buffer found = {0};
     bool is_so = holds(rehearsal, step, &found);
+    scope(text_free) char *absence = is_so ? NULL : absence_of(rehearsal, step);
 
+    if (absence) /* It waits all the same, since somebody else may make the service. */
+        play_say(rehearsal, "%s", absence);
     while (!is_so && account_now_ms() < until && play_rest(rehearsal, 1))
         is_so = holds(rehearsal, step, &found);
     if (!is_so)

@@ -249,6 +249,8 @@ void play_service(struct rehearsal *rehearsal, const struct scenario_step *step)
     bool is_done = find(rehearsal, name_of(rehearsal, step), &service) &&
                    (service ? update(rehearsal, step, service) : create(rehearsal, step));
 
+    if (is_done && !service && strcmp(step->verb, "scale") == 0)
+        play_say(rehearsal, "there was no service %s, so one is made, of small web servers", name_of(rehearsal, step));
     rehearsal->services[step->service].has_seen = false;
     json_decref(service);
     if (is_done && step->program.source == SCENARIO_STORE)

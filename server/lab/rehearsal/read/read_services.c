@@ -202,6 +202,7 @@ static struct scenario_step *begin_step(struct reading *reading, enum scenario_k
 
     step->kind = kind;
     step->service = reading_service_name(reading);
+    reading->scenario->uses[step->service].is_made |= kind == SCENARIO_SERVICE;
     return step;
 }
 
