@@ -1,4 +1,5 @@
 """An application of the user's in a lab: its parts find each other and their programs, and its mistakes are named."""
+import json
 import os
 import re
 import shutil
@@ -36,14 +37,19 @@ def shop(fresh_lab, tmp_path_factory, monkeypatch):
 
 def test_a_front_finds_its_backs_also_after_deployments(shop):
     shop.cais("serve", "stock-list", "--count", 1, "--port", shop.port + 5, "--", "shop-app")
+    (shop.home / "cart.json").write_text(json.dumps({"containerDefinitions": [{
+        "name": "cart", "image": "cart:1", "memory": 256, "command": ["./shop-app", "PRICES_URL"], "portMappings": [{"containerPort": 80}],
+        "environment": [{"name": "PRICES_URL", "value": "http://127.0.0.1:1"}]}]}))
     (shop.home / "shop.lab").write_text("""
         service prices count 1 runs shop-app
         service front count 1 calls stock-list calls prices runs shop-app STOCK_LIST_URL PRICES_URL
+        service cart count 1 from cart.json calls prices
         wait until front stable
+        deploy cart from cart.json
         deploy front runs VERSION=2 shop-app STOCK_LIST_URL PRICES_URL
         deploy stock-list runs VERSION=2 shop-app
-        wait until front stable within 90s
-        wait until every task of front answers within 90s
+        wait until every service stable within 90s
+        wait until every task answers within 90s
         """)
     said = shop.cais("run", shop.home / "shop.lab", timeout=240).stdout
     assert len(re.findall(rf"STOCK_LIST_URL=http://[\d.]+:{shop.port + 5}\n", said)) == 2

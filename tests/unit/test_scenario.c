@@ -161,6 +161,41 @@ START_TEST(a_command_is_the_rest_of_its_statement)
 }
 END_TEST
 
+START_TEST(a_variable_replaces_that_of_the_file_in_each_container)
+{
+    json_t *definition = json_pack("{s:[{s:[{s:s, s:s}]}, {}]}", "containerDefinitions",
+                                   "environment", "name", "A_URL", "value", "old");
+    json_t *wanted = json_pack("{s:[{s:s, s:s}]}", "environment", "name", "A_URL", "value", "new");
+
+    definition_set_variable(definition, "A_URL", "new");
+    for (size_t i = 0; i < 2; i++)
+        ck_assert(json_equal(json_array_get(json_object_get(definition, "containerDefinitions"), i),
+                             wanted));
+    json_decref(wanted);
+    json_decref(definition);
+}
+END_TEST
+
+static const struct {
+    const char *runtime, *image, *mode;
+    bool has_own_loopback;
+} callers[] = {
+    {"process", "app:1", NULL, false},   {"mixed", "none", "awsvpc", false},
+    {"mixed", "app:1", NULL, true},      {"mixed", "app:1", "host", false},
+    {"runc", "busybox", "awsvpc", true},
+};
+
+START_TEST(containers_are_not_told_an_address_on_loopback)
+{
+    json_t *definition = json_pack("{s:s*, s:[{s:s}]}", "networkMode", callers[_i].mode,
+                                   "containerDefinitions", "image", callers[_i].image);
+
+    ck_assert_int_eq(definition_has_own_loopback(definition, callers[_i].runtime),
+                     callers[_i].has_own_loopback);
+    json_decref(definition);
+}
+END_TEST
+
 /* The scenarios of 0.1.0 may have these names. */
 static const char *const names[] = {"store", "load", "history", "every", "runs", "stable", "task"};
 
@@ -283,7 +318,9 @@ static const struct {
      "line 1: restarted since when?"},
     {"load a 5000/s; wait 10min; chaos 9 faults in 5min; expect a answers 99%",
      "line 1: a has had more than the 4194304 requests"},
-    {"service web from a.json calls b", "line 1: calls: is for samples and for `runs`"},
+    {"service web from a.json calls b", "line 1: calls: `service b` has to come first"},
+    {"runtime runc; service web calls b", "line 1: calls: needs the runtime process or mixed"},
+    {"runtime hollow; service web from a.json calls b", "line 1: calls: hollow tasks call nobody"},
     {"service web calls b 2 runs app", "line 1: warm-up and a number of calls are for samples"},
     {"service web calls b runs app", "line 1: calls: `service b` has to come first"},
     {"service b count 1; service web calls b runs app\ndelay web b 80ms",
@@ -331,7 +368,8 @@ static const struct {
     const char *text;
     const char *problem; /* Begins so; NULL: none. */
 } named[] = {
-    {"service web count 1; store db\nwait until wbe stable", "line 2: wbe: no such service; the scenario makes web, db,"},
+    {"service web count 1; store db\nwait until wbe stable",
+     "line 2: wbe: no such service; the scenario makes web, db,"},
     {"expect every task of web answers", "line 1: web: no such service; the scenario makes none,"},
     {"service web count 1; load Web 1/s", "line 1: Web: no such service"},
     {"service web count 1; deploy wbe", "line 1: wbe: no such service"},
@@ -433,6 +471,8 @@ int main(void)
     tcase_add_loop_test(scenario, other_statements_are_understood, 0, ROWS(others));
     tcase_add_loop_test(scenario, a_command_is_the_rest_of_its_statement, 0, ROWS(commands));
     tcase_add_loop_test(scenario, a_service_may_be_called_like_a_word, 0, ROWS(names));
+    tcase_add_test(scenario, a_variable_replaces_that_of_the_file_in_each_container);
+    tcase_add_loop_test(scenario, containers_are_not_told_an_address_on_loopback, 0, ROWS(callers));
     tcase_add_test(scenario, a_load_may_be_long_if_it_is_slow_or_off);
     tcase_add_test(scenario, chaos_says_each_kind_of_fault_in_its_own_words);
     tcase_add_test(scenario, chaos_forgets_no_kind);

@@ -159,16 +159,53 @@ static json_t *of_command(const struct scenario *scenario, const struct scenario
     return definition;
 }
 
+static void set_variable(json_t *container, const char *name, const char *value)
+{
+    json_t *variables = json_object_get(container, "environment");
+
+    if (!variables || json_is_null(variables))
+        json_object_set_new(container, "environment", json_array());
+    for (size_t i = json_array_size(variables); i-- > 0;) {
+        const char *other = reply_text(json_array_get(variables, i), "name");
+
+        if (other && strcmp(other, name) == 0)
+            json_array_remove(variables, i);
+    }
+    json_array_append_new(json_object_get(container, "environment"),
+                          json_pack("{s:s, s:s}", "name", name, "value", value));
+}
+
 void definition_set_variable(json_t *definition, const char *name, const char *value)
 {
-    json_t *container = container_of(definition);
+    json_t *container;
+    size_t i;
 
     if (!value || value[utf8_length(value)])
         return;
-    if (!json_object_get(container, "environment"))
-        json_object_set_new(container, "environment", json_array());
-    json_array_append_new(json_object_get(container, "environment"),
-                          json_pack("{s:s, s:s}", "name", name, "value", value));
+    json_array_foreach(json_object_get(definition, "containerDefinitions"), i, container)
+        set_variable(container, name, value);
+}
+
+static bool runs_image(const json_t *container, const char *runtime)
+{
+    const char *image = reply_text(container, "image");
+
+    return strcmp(runtime, "process") != 0 &&
+           (strcmp(runtime, "runc") == 0 || task_names_image(image ? image : ""));
+}
+
+bool definition_has_own_loopback(const json_t *definition, const char *runtime)
+{
+    const char *mode = reply_text(definition, "networkMode");
+    const json_t *container;
+    size_t i;
+
+    json_array_foreach(json_object_get(definition, "containerDefinitions"), i, container)
+    {
+        if (runs_image(container, runtime))
+            return !mode || strcmp(mode, "host") != 0;
+    }
+    return false;
 }
 
 void definition_fit_balancer(json_t *definition, const json_t *service)
@@ -278,14 +315,11 @@ static char *fit_containers(json_t *request, const char *runtime, const char *di
         return mem_string("expected a task definition, with containerDefinitions");
     json_array_foreach(json_object_get(request, "containerDefinitions"), i, container)
     {
-        const char *image = reply_text(container, "image");
-
         if (has_no_containers && !json_array_size(json_object_get(container, "command")) &&
             !json_array_size(json_object_get(container, "entryPoint")))
             return mem_string("a container without a command needs its image, and this lab runs "
                               "plain processes; a lab with `runtime mixed` runs images");
-        if (has_no_containers ||
-            (strcmp(runtime, "runc") != 0 && !task_names_image(image ? image : "")))
+        if (!runs_image(container, runtime))
             root_at(container, dir);
     }
     return NULL;

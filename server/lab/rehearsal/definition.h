@@ -17,12 +17,15 @@ char *definition_read_all(struct scenario *scenario, const char *scenario_path);
 json_t *definition_of_sample(const struct scenario *scenario, const struct scenario_step *step,
                              const char *endpoint);
 
-/* Give a variable to the container of a sample or a command, unless the value is NULL or not
+/* Give a variable to each container, in place of one of that name, unless the value is NULL or not
  * UTF-8. */
 void definition_set_variable(json_t *definition, const char *name, const char *value);
 
-/* Give that container the name and the port to which the service's load balancer leads. The service
- * may have none, or be NULL. */
+/* Whether its tasks are containers with a 127.0.0.1 of their own, in a lab with this runtime. */
+bool definition_has_own_loopback(const json_t *definition, const char *runtime);
+
+/* Give a sample's or a command's container the name and the port to which the service's load
+ * balancer leads. The service may have none, or be NULL. */
 void definition_fit_balancer(json_t *definition, const json_t *service);
 
 /* The request that registers a definition, which may be in the form that DescribeTaskDefinition

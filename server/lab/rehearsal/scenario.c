@@ -226,7 +226,7 @@ static void read_heal(struct reading *reading)
     words->next = words->count;
 }
 
-/* A fault between a command and a service that it calls would miss those calls. */
+/* A fault between a user's program and a service that it calls would miss those calls. */
 static void check_direct(struct reading *reading, const char *caller, const char *callee)
 {
     const struct scenario *scenario = reading->scenario;

@@ -97,8 +97,8 @@ struct scenario_use {
     bool is_loaded, is_called, is_store;
     bool calls;        /* It is a sample that does. */
     bool is_users;     /* It runs a command or a definition of the user's. */
-    bool is_addressed; /* The command of another service is told its address. */
-    unsigned callees;  /* A bit for each service whose address its commands are told. */
+    bool is_addressed; /* The user's program in another service is told its address. */
+    unsigned callees;  /* A bit for each service whose address its programs are told. */
     bool rolls_back;
 };
 

@@ -136,35 +136,37 @@ static json_t *first_of(const struct service_api *api, const char *target, json_
     return found;
 }
 
-/* The port of the load balancer that leads to this target group; 0: there is none. */
-static long port_of(const struct service_api *api, const char *group_arn)
-{
-    json_t *group = first_of(api, ELB "DescribeTargetGroups",
-                             json_pack("{s:[s]}", "TargetGroupArns", group_arn), "TargetGroups");
-    const char *balancer =
-        json_string_value(json_array_get(json_object_get(group, "LoadBalancerArns"), 0));
-    json_t *listener = balancer
-                           ? first_of(api, ELB "DescribeListeners",
-                                      json_pack("{s:s}", "LoadBalancerArn", balancer), "Listeners")
-                           : NULL;
-    long port = (long)reply_number(listener, "Port");
-
-    json_decref(listener);
-    json_decref(group);
-    return port;
-}
-
 static const char *group_of(const json_t *service)
 {
     return reply_text(json_array_get(json_object_get(service, "loadBalancers"), 0),
                       "targetGroupArn");
 }
 
-char *service_address(const struct service_api *api, const char *name)
+/* A listener of the load balancer that leads to the service's target group. Gives, or NULL. */
+static json_t *listener_of(const struct service_api *api, const char *name)
 {
     json_t *service = service_describe(api, name);
-    const char *group = group_of(service);
-    long port = group ? port_of(api, group) : 0;
+    const char *group_arn = group_of(service);
+    json_t *group =
+        group_arn ? first_of(api, ELB "DescribeTargetGroups",
+                             json_pack("{s:[s]}", "TargetGroupArns", group_arn), "TargetGroups")
+                  : NULL;
+    const char *balancer =
+        json_string_value(json_array_get(json_object_get(group, "LoadBalancerArns"), 0));
+    json_t *listener = balancer
+                           ? first_of(api, ELB "DescribeListeners",
+                                      json_pack("{s:s}", "LoadBalancerArn", balancer), "Listeners")
+                           : NULL;
+
+    json_decref(group);
+    json_decref(service);
+    return listener;
+}
+
+char *service_address(const struct service_api *api, const char *name)
+{
+    json_t *listener = listener_of(api, name);
+    long port = (long)reply_number(listener, "Port");
     json_t *nodes = port ? look(api, "ListAttributes",
                                 json_pack("{s:s, s:s}", "targetType", "container-instance",
                                           "attributeName", BALANCER_ATTRIBUTE))
@@ -174,8 +176,24 @@ char *service_address(const struct service_api *api, const char *name)
         reply_text(json_array_get(json_object_get(nodes, "attributes"), 0), "value"), host);
 
     json_decref(nodes);
-    json_decref(service);
+    json_decref(listener);
     return is_found ? mem_format("%s:%ld", host, port) : NULL;
+}
+
+char *service_named_address(const struct service_api *api, const char *name)
+{
+    json_t *listener = listener_of(api, name);
+    const char *arn = reply_text(listener, "LoadBalancerArn");
+    json_t *balancer =
+        arn ? first_of(api, ELB "DescribeLoadBalancers",
+                       json_pack("{s:[s]}", "LoadBalancerArns", arn), "LoadBalancers")
+            : NULL;
+    const char *host = reply_text(balancer, "DNSName");
+    char *address = host ? mem_format("%s:%ld", host, (long)reply_number(listener, "Port")) : NULL;
+
+    json_decref(balancer);
+    json_decref(listener);
+    return address;
 }
 
 long service_group_count(const struct service_api *api, const char *name)

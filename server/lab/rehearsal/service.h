@@ -69,6 +69,9 @@ long service_wanted(const struct service_api *api, const char *name);
  * has none. */
 char *service_address(const struct service_api *api, const char *name);
 
+/* As service_address(), for containers: with the load balancer's DNSName as HOST. */
+char *service_named_address(const struct service_api *api, const char *name);
+
 /* The service's running tasks. Returns false, with *out untouched, if there is no answer or no such
  * service. */
 bool service_tasks_look(const struct service_api *api, const char *name, struct service_tasks *out);

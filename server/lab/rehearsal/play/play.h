@@ -80,8 +80,9 @@ void play_deploy(struct rehearsal *rehearsal, const struct scenario_step *step);
 void play_open(struct rehearsal *rehearsal, size_t service);
 
 /* The URL of a service's load balancer, which is made if there is none. With `awaits` it first
- * waits for the service to take requests. Gives; NULL, after telling why there is none. */
-char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits);
+ * waits for the service to take requests. `by_name` is for containers, which do not reach the
+ * machine's loopback. Gives; NULL, after telling why there is none. */
+char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits, bool by_name);
 
 void play_load(struct rehearsal *rehearsal, const struct scenario_step *step);
 void play_anew(struct rehearsal *rehearsal, const struct scenario_step *step);

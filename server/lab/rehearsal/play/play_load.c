@@ -203,18 +203,21 @@ static void await_ready(struct rehearsal *rehearsal, size_t service, const char 
     }
 }
 
-char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits)
+char *play_url(struct rehearsal *rehearsal, size_t service, bool awaits, bool by_name)
 {
+    const char *name = rehearsal->scenario->services[service];
     scope(text_free) char *balancer = find_balancer(rehearsal, service);
+    scope(text_free) char *named =
+        balancer && by_name ? service_named_address(&rehearsal->api, name) : NULL;
 
-    if (!balancer) {
-        play_fail(rehearsal, "%s has no load balancer at which it could be called: %s",
-                  rehearsal->scenario->services[service], rehearsal->services[service].why_direct);
+    if (!balancer || (by_name && !named)) {
+        play_fail(rehearsal, "%s has no load balancer at which it could be called: %s", name,
+                  balancer ? "no manager tells its name" : rehearsal->services[service].why_direct);
         return NULL;
     }
     if (awaits)
         await_ready(rehearsal, service, balancer, "/");
-    return mem_format("http://%s", balancer);
+    return mem_format("http://%s", by_name ? named : balancer);
 }
 
 /* ---- loads */

@@ -108,11 +108,13 @@ static char *url_variable_of(const char *service)
     return name;
 }
 
-/* Tell a command where the services are that it calls. Returns false after telling why not. */
+/* Tell a user's program where the services are that it calls. Returns false after telling why not.
+ */
 static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_step *step,
                           json_t *definition)
 {
     const struct scenario *scenario = rehearsal->scenario;
+    bool by_name = definition_has_own_loopback(definition, scenario->layout->options.runtime);
 
     for (size_t i = 0; i < scenario->service_count; i++) {
         scope(text_free) char *name = url_variable_of(scenario->services[i]);
@@ -120,7 +122,7 @@ static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_ste
 
         if (!(scenario->uses[step->service].callees & 1U << i))
             continue;
-        url = play_url(rehearsal, i, step->kind == SCENARIO_SERVICE);
+        url = play_url(rehearsal, i, step->kind == SCENARIO_SERVICE, by_name);
         if (!url)
             return false;
         definition_set_variable(definition, name, url);
@@ -141,7 +143,7 @@ static bool add_program(struct rehearsal *rehearsal, const struct scenario_step 
         play_fail(rehearsal, "samples run this program, whose file is gone or has no UTF-8 name");
         return false;
     }
-    if (step->program.source == SCENARIO_COMMAND && !add_addresses(rehearsal, step, definition)) {
+    if (step->program.text && !add_addresses(rehearsal, step, definition)) {
         json_decref(definition);
         return false;
     }
@@ -250,7 +252,8 @@ void play_service(struct rehearsal *rehearsal, const struct scenario_step *step)
                    (service ? update(rehearsal, step, service) : create(rehearsal, step));
 
     if (is_done && !service && strcmp(step->verb, "scale") == 0)
-        play_say(rehearsal, "there was no service %s, so one is made, of small web servers", name_of(rehearsal, step));
+        play_say(rehearsal, "there was no service %s, so one is made, of small web servers",
+                 name_of(rehearsal, step));
     rehearsal->services[step->service].has_seen = false;
     json_decref(service);
     if (is_done && step->program.source == SCENARIO_STORE)

@@ -108,7 +108,6 @@ static void read_calls(struct reading *reading, struct scenario_program *out)
 {
     struct words *words = &reading->words;
 
-    need_processes(reading, "calls");
     out->callee = reading_service_name(reading);
     out->calls = has_more(words) && isdigit((unsigned char)*words->all[words->next])
                      ? words_number(words, SAMPLE_CALLS_MAX)
@@ -157,15 +156,18 @@ static bool read_option(struct reading *reading, struct scenario_step *step)
     return true;
 }
 
-static void check_program(struct words *words, struct scenario_program *program)
+static void check_program(struct reading *reading, struct scenario_program *program)
 {
+    struct words *words = &reading->words;
     bool is_of_sample = program->calls > 0 || program->warm_up_ms > 0;
 
     if (program->text && (program->calls > 1 || program->warm_up_ms > 0))
         words_refuse(words, "warm-up and a number of calls are for samples, and not for `from` or "
                             "`runs`");
-    if (program->calls > 0 && program->source == SCENARIO_FILE)
-        words_refuse(words, "calls: is for samples and for `runs`, and not for `from`");
+    if (program->calls > 0 && !program->text)
+        need_processes(reading, "calls");
+    if (program->calls > 0 && strcmp(reading->options.runtime, "hollow") == 0)
+        words_refuse(words, "calls: hollow tasks call nobody; choose another runtime");
     if (program->has_health_check && program->source == SCENARIO_FILE)
         words_refuse(words, "health-check: give the definition in %s a healthCheck", program->text);
     if (!program->text && (is_of_sample || program->has_health_check))
@@ -179,7 +181,7 @@ static void note_uses(struct reading *reading, const struct scenario_step *step,
     struct scenario_use *use = &scenario->uses[step->service];
 
     use->is_users |= step->program.text != NULL;
-    if (step->program.source != SCENARIO_COMMAND) {
+    if (!step->program.text) {
         use->calls |= step->program.calls > 0;
         return;
     }
@@ -224,7 +226,7 @@ void reading_service(struct reading *reading)
                          "stays",
                          words_next(words, "count N"));
     } while (has_more(words));
-    check_program(words, &step->program);
+    check_program(reading, &step->program);
     note_uses(reading, step, known);
 }
 
