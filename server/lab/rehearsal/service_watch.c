@@ -1,6 +1,7 @@
 #include "server/lab/rehearsal/service_watch.h"
 
 #include "proto/base/mem.h"
+#include "server/cli/reply.h"
 #include "server/lab/rehearsal/service.h"
 #include "server/lab/rehearsal/survey.h"
 #include "server/lab/rehearsal/timeline.h"
@@ -12,6 +13,8 @@ enum {
     BALANCER_STARTING_MS = 10 * 1000,
     FIND_EVERY_MS = 2000, /* Interval of looking for the load balancer. */
     IN_TURN = 12,
+    PROBES = 20, /* Of a new load balancer. One of three nodes is missed once in 3,000 times. */
+    PROBING_MS = 300, /* A slow service gets fewer. */
 };
 
 enum task_state { TASK_STARTING, TASK_FAILS, TASK_ANSWERS };
@@ -31,8 +34,10 @@ struct service_watch {
     bool has_answered;        /* Since it was last to have no task. */
     char *balancer;           /* Its address; NULL: it has none. */
     int64_t found_ms;
-    int64_t empty_ms; /* When a new service last had no task; 0 once its load balancer answers. */
-    size_t excused;   /* Requests that the load balancer has not answered since. */
+    bool has_group;  /* A target group, without which it has no load balancer. */
+    int64_t bare_ms; /* When it last had no group, or as a new service no task; 0 once its load
+                        balancer is up. */
+    size_t excused;  /* Requests that the load balancer has not answered since. */
     struct watch_requests requests;
 };
 
@@ -45,9 +50,26 @@ struct round {
 
 /* ---- the API. Without an answer what is known stays. */
 
+/* Returns the desired count; -1: no answer, or no such service. */
+static long describe(struct service_watch *watch)
+{
+    json_t *service = service_describe(&watch->api, watch->name);
+    long wanted = service ? (long)reply_number(service, "desiredCount") : -1;
+
+    if (service)
+        watch->has_group = json_array_size(json_object_get(service, "loadBalancers")) > 0;
+    if (service && !watch->has_group) {
+        free(steal(watch->balancer));
+        watch->found_ms = 0;
+        watch->bare_ms = account_now_ms();
+    }
+    json_decref(service);
+    return wanted;
+}
+
 static void list_tasks(struct service_watch *watch)
 {
-    long wanted = service_wanted(&watch->api, watch->name);
+    long wanted = describe(watch);
     struct service_tasks tasks;
     struct known_task *known;
 
@@ -71,7 +93,7 @@ static void find_balancer(struct service_watch *watch)
 {
     char *address;
 
-    if (watch->wanted == 0 ||
+    if (watch->wanted == 0 || !watch->has_group ||
         (watch->found_ms != 0 && account_now_ms() - watch->found_ms < FIND_EVERY_MS))
         return;
     address = service_address(&watch->api, watch->name);
@@ -110,14 +132,28 @@ static void note_task(struct service_watch *watch, struct known_task *task, bool
     watch->requests.tasks_failed += !is_answered;
 }
 
+/* The nodes of a load balancer share its address, and each begins to serve in its own time. */
+static bool do_all_nodes_answer(const struct service_watch *watch)
+{
+    struct survey_question question = {watch->balancer, true};
+    int64_t until_ms = account_now_ms() + PROBING_MS;
+
+    for (int i = 0; i < PROBES && question.is_answered && account_now_ms() < until_ms; i++)
+        survey(&question, 1, ANSWER_MS);
+    return question.is_answered;
+}
+
 static enum watch_balancer note_balancer(struct service_watch *watch, bool is_answered)
 {
-    if (is_answered) {
-        watch->empty_ms = 0;
-        watch->excused = 0;
-    } else if (watch->empty_ms != 0 && account_now_ms() - watch->empty_ms < BALANCER_STARTING_MS) {
+    bool is_new = watch->bare_ms != 0 && account_now_ms() - watch->bare_ms < BALANCER_STARTING_MS;
+
+    if (is_new && !(is_answered && do_all_nodes_answer(watch))) {
         watch->excused++;
         return WATCH_BALANCER_STARTS;
+    }
+    if (is_answered) {
+        watch->bare_ms = 0;
+        watch->excused = 0;
     }
     watch->requests.to_balancer++;
     watch->requests.balancer_failed += !is_answered;
@@ -144,6 +180,8 @@ static enum watch_balancer ask(struct service_watch *watch)
 static void sum_up(struct service_watch *watch, struct service_look *look)
 {
     bool answers = look->balancer == WATCH_BALANCER_ANSWERS;
+    bool goes_by_tasks = look->balancer == WATCH_NO_BALANCER ||
+                         (look->balancer == WATCH_BALANCER_STARTS && watch->has_answered);
 
     look->wanted = watch->wanted;
     look->running = (unsigned)watch->tasks.count;
@@ -152,11 +190,9 @@ static void sum_up(struct service_watch *watch, struct service_look *look)
 
         look->failing += state == TASK_FAILS;
         look->starting += state == TASK_STARTING && watch->tasks.all[i].address;
-        answers |= state == TASK_ANSWERS && look->balancer == WATCH_NO_BALANCER;
+        answers |= state == TASK_ANSWERS && goes_by_tasks;
     }
     watch->has_answered = answers || (watch->has_answered && watch->wanted > 0);
-    if (look->running == 0 && !watch->has_answered && watch->requests.to_balancer == 0)
-        watch->empty_ms = account_now_ms();
     if (answers)
         look->answer = look->failing > 0 ? WATCH_IN_PART : WATCH_ANSWERED;
     else if (watch->has_answered || look->failing > 0 || look->balancer == WATCH_BALANCER_FAILS)
@@ -189,6 +225,8 @@ struct service_look service_watch_look(struct service_watch *watch, int64_t bega
     struct service_look look = {0};
 
     list_tasks(watch);
+    if (watch->tasks.count == 0 && !watch->has_answered && watch->requests.to_balancer == 0)
+        watch->bare_ms = account_now_ms();
     find_balancer(watch);
     look.at_ms = (unsigned)(account_now_ms() - began_ms);
     look.balancer = ask(watch);

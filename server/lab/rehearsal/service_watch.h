@@ -19,7 +19,7 @@ enum watch_answer {
 
 enum watch_balancer {
     WATCH_NO_BALANCER,
-    WATCH_BALANCER_STARTS, /* That of a new service has ten seconds for its first answer. */
+    WATCH_BALANCER_STARTS, /* A new one has ten seconds until all its nodes answer. */
     WATCH_BALANCER_FAILS,
     WATCH_BALANCER_ANSWERS,
 };

@@ -1,0 +1,119 @@
+/*
+ * What the watch makes of a service with one task whose load balancer comes up, or fails. The API,
+ * the answers and the clock are the test's.
+ */
+#include <check.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "server/lab/rehearsal/service.h"
+#include "server/lab/rehearsal/service_watch.h"
+#include "server/lab/rehearsal/survey.h"
+#include "tests/unit/cases.h"
+
+enum { LOOKS_MAX = 16, LOOK_MS = 1000 };
+
+/* A letter for each look says how things are:
+ *
+ *     0   it has a load balancer, and no task yet
+ *     t   its task answers, and it has no load balancer
+ *     u   it has one, but no manager tells its address
+ *     -   its task answers, and its load balancer does not
+ *     x   neither answers
+ *     ~   every other request to its load balancer is answered
+ *     +   both answer
+ *
+ * And one says what the watch sees: nobody to ask, silence, or answers. */
+static const struct {
+    const char *why, *states, *seen;
+    size_t balancer_failed;
+} rows[] = {
+    {"a new service", "0--++", "...aa", 0},
+    {"a service gets a load balancer", "tt---++", "aaaaaaa", 0},
+    {"its address is found late", "tuuu--++", "aaaaaaaa", 0},
+    {"its nodes come up one by one", "0~~~~++", ".....aa", 0},
+    {"it fails once it was up", "t+-+", "aasa", 1},
+    {"it never comes up", "t-----------", "aaaaaaaaaass", 11},
+    {"the task fails meanwhile", "t-x+", "aasa", 0},
+    {"it was there before, and fails", "--+", "ssa", 2},
+    {"it is taken away", "++tt", "aaaa", 0},
+};
+
+static char state;
+static int64_t now_ms;
+static unsigned balancer_requests;
+
+int64_t __wrap_account_now_ms(void);
+json_t *__wrap_service_describe(const struct service_api *api, const char *name);
+bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
+                               struct service_tasks *out);
+char *__wrap_service_address(const struct service_api *api, const char *name);
+void __wrap_survey(struct survey_question *questions, size_t count, unsigned timeout_ms);
+
+int64_t __wrap_account_now_ms(void)
+{
+    return now_ms;
+}
+
+json_t *__wrap_service_describe(const struct service_api *api, const char *name)
+{
+    (void)api, (void)name;
+    return json_pack("{s:i, s:o}", "desiredCount", 1, "loadBalancers",
+                     state == 't' ? json_array() : json_pack("[{}]"));
+}
+
+bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
+                               struct service_tasks *out)
+{
+    (void)api, (void)name;
+    *out = (struct service_tasks){0};
+    if (state == '0')
+        return true;
+    *out = (struct service_tasks){mem_new(struct service_task), 1};
+    out->all->id = mem_string("1");
+    out->all->address = mem_string("task");
+    return true;
+}
+
+char *__wrap_service_address(const struct service_api *api, const char *name)
+{
+    (void)api, (void)name;
+    return strchr("tu", state) ? NULL : mem_string("balancer");
+}
+
+void __wrap_survey(struct survey_question *questions, size_t count, unsigned timeout_ms)
+{
+    (void)timeout_ms;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(questions[i].address, "task") == 0)
+            questions[i].is_answered = state != 'x';
+        else
+            questions[i].is_answered =
+                state == '+' || (state == '~' && balancer_requests++ % 2 == 0);
+}
+
+START_TEST(a_load_balancer_that_comes_up_is_no_gap)
+{
+    static const char letters[] = {
+        [WATCH_NOBODY] = '.', [WATCH_SILENT] = 's', [WATCH_IN_PART] = 'p', [WATCH_ANSWERED] = 'a'};
+    struct service_watch *watch = service_watch_new("", "web");
+    char seen[LOOKS_MAX] = "";
+
+    for (size_t i = 0; rows[_i].states[i]; i++) {
+        state = rows[_i].states[i];
+        now_ms += LOOK_MS;
+        seen[i] = letters[service_watch_look(watch, 0).answer];
+    }
+    ck_assert_msg(strcmp(seen, rows[_i].seen) == 0, "%s: %s", rows[_i].why, seen);
+    ck_assert_uint_eq(service_watch_requests(watch).balancer_failed, rows[_i].balancer_failed);
+    service_watch_free(watch);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *watch = tcase_create("service_watch");
+
+    tcase_add_loop_test(watch, a_load_balancer_that_comes_up_is_no_gap, 0, ROWS(rows));
+    return run_cases("service_watch", watch);
+}
