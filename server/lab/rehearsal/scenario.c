@@ -14,8 +14,7 @@
 
 enum { DELAY_MAX_MS = 60000 };
 
-#define BOM            "\xef\xbb\xbf"
-#define NO_BREAK_SPACE "\xc2\xa0"
+#define BOM "\xef\xbb\xbf"
 
 /* ---- the lab's options */
 
@@ -355,6 +354,24 @@ static void read_step(struct reading *reading)
     words_refuse(&reading->words, "%s: there is no such word", verb);
 }
 
+/* A message that quoted such a character would show a word that looks right. */
+static void check_visible(struct words *words, const char *text)
+{
+    static const struct {
+        const char *bytes, *problem;
+    } rows[] = {
+        {"\xc2\xa0", "a no-break space; type a plain one"},
+        {"\xe2\x80\xaf", "a no-break space; type a plain one"},
+        {"\xe2\x80\x8b", "a space without width (U+200B); type the line again"},
+        {BOM, "an invisible byte order mark (U+FEFF); type the line again"},
+        {"\033", "a terminal's escape sequence; type the line again"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (strstr(text, rows[i].bytes))
+            words_refuse(words, "there is %s", rows[i].problem);
+}
+
 /* Returns the statement's length. */
 static size_t read_statement(struct reading *reading, const char *from)
 {
@@ -364,8 +381,7 @@ static size_t read_statement(struct reading *reading, const char *from)
     scope(text_free) char *text = mem_format("%.*s", (int)len, from);
     scope(text_free) char *command = mem_format("%.*s", (int)command_len, from + len);
 
-    if (strstr(text, NO_BREAK_SPACE))
-        words_refuse(&reading->words, "there is a no-break space; type a plain one");
+    check_visible(&reading->words, text);
     words_split(&reading->words, text);
     if (command_at)
         words_add(&reading->words, command);
@@ -394,13 +410,25 @@ static void read_all(struct reading *reading, const char *text)
         words_refuse(&reading->words, "the scenario does nothing");
 }
 
+/* A carriage return alone ends a line, too; else a comment would hide all that follows. Gives. */
+static char *with_line_feeds(const char *text)
+{
+    char *copy = mem_string(text);
+
+    for (char *at = strchr(copy, '\r'); at; at = strchr(at + 1, '\r'))
+        if (at[1] != '\n' && (at[1] != '\r' || at[2] != '\n'))
+            *at = '\n';
+    return copy;
+}
+
 char *scenario_read(const char *text, const struct layout_options *options, bool runs,
                     struct scenario **out)
 {
     struct reading reading = {
         .scenario = mem_new(struct scenario), .options = *options, .runs = runs};
+    scope(text_free) char *lines = with_line_feeds(text);
 
-    read_all(&reading, text);
+    read_all(&reading, lines);
     words_fini(&reading.words);
     if (reading.words.problem)
         scenario_free(reading.scenario);

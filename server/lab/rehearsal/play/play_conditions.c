@@ -386,7 +386,8 @@ static bool holds(struct rehearsal *rehearsal, const struct scenario_step *step,
 static void append_trouble(struct rehearsal *rehearsal, const struct scenario_step *step,
                            struct buffer *out)
 {
-    if (step->condition != SCENARIO_RUNNING && step->condition != SCENARIO_STABLE)
+    if (step->condition != SCENARIO_RUNNING && step->condition != SCENARIO_STABLE &&
+        step->condition != SCENARIO_ANSWERS)
         return;
     for (size_t i = 0; i < rehearsal->scenario->service_count; i++) {
         scope(text_free) char *trouble = NULL;

@@ -304,6 +304,8 @@ void reading_wait(struct reading *reading)
 {
     struct scenario_step *step = last_step(reading);
 
+    if (words_are(&reading->words, "for"))
+        words_refuse(&reading->words, "for: say `wait 5s`, or `wait until` and a condition");
     if (!words_take(&reading->words, "until")) {
         step->kind = SCENARIO_PAUSE;
         step->ms = words_time(&reading->words, READING_TIME_MAX_MS);

@@ -86,6 +86,8 @@ static void read_file(struct words *words, struct scenario_program *out)
 {
     const char *name = words_next(words, "the file of a task definition");
 
+    if (*name == '"' || *name == '\'')
+        words_refuse(words, "from: expected a file's name without quotes and blanks");
     out->source = SCENARIO_FILE;
     out->text = mem_string(name);
 }
