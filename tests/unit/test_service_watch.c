@@ -17,6 +17,8 @@ enum { LOOKS_MAX = 16, LOOK_MS = 1000 };
  *
  *     0   it has a load balancer, and no task yet
  *     t   its task answers, and it has no load balancer
+ *     r   it has no load balancer, and its task is replaced right after it was listed,
+ *         which stale reads do not show yet
  *     u   it has one, but no manager tells its address
  *     -   its task answers, and its load balancer does not
  *     x   neither answers
@@ -36,12 +38,14 @@ static const struct {
     {"it never comes up", "t-----------", "aaaaaaaaaass", 11},
     {"the task fails meanwhile", "t-x+", "aasa", 0},
     {"it was there before, and fails", "--+", "ssa", 2},
+    {"its task is replaced", "trt", "aaa", 0},
     {"it is taken away", "++tt", "aaaa", 0},
 };
 
 static char state;
 static int64_t now_ms;
 static unsigned balancer_requests;
+static bool is_replaced;
 
 int64_t __wrap_account_now_ms(void);
 json_t *__wrap_service_describe(const struct service_api *api, const char *name);
@@ -59,18 +63,18 @@ json_t *__wrap_service_describe(const struct service_api *api, const char *name)
 {
     (void)api, (void)name;
     return json_pack("{s:i, s:o}", "desiredCount", 1, "loadBalancers",
-                     state == 't' ? json_array() : json_pack("[{}]"));
+                     strchr("tr", state) ? json_array() : json_pack("[{}]"));
 }
 
 bool __wrap_service_tasks_look(const struct service_api *api, const char *name,
                                struct service_tasks *out)
 {
-    (void)api, (void)name;
+    (void)name;
     *out = (struct service_tasks){0};
     if (state == '0')
         return true;
     *out = (struct service_tasks){mem_new(struct service_task), 1};
-    out->all->id = mem_string("1");
+    out->all->id = mem_string(is_replaced && !(api->stale && state == 'r') ? "2" : "1");
     out->all->address = mem_string("task");
     return true;
 }
@@ -84,21 +88,23 @@ char *__wrap_service_address(const struct service_api *api, const char *name)
 void __wrap_survey(struct survey_question *questions, size_t count, unsigned timeout_ms)
 {
     (void)timeout_ms;
+    is_replaced |= state == 'r';
     for (size_t i = 0; i < count; i++)
         if (strcmp(questions[i].address, "task") == 0)
-            questions[i].is_answered = state != 'x';
+            questions[i].is_answered = !strchr("xr", state);
         else
             questions[i].is_answered =
                 state == '+' || (state == '~' && balancer_requests++ % 2 == 0);
 }
 
-START_TEST(a_load_balancer_that_comes_up_is_no_gap)
+START_TEST(what_comes_up_or_is_replaced_is_no_gap)
 {
     static const char letters[] = {
         [WATCH_NOBODY] = '.', [WATCH_SILENT] = 's', [WATCH_IN_PART] = 'p', [WATCH_ANSWERED] = 'a'};
     struct service_watch *watch = service_watch_new("", "web");
     char seen[LOOKS_MAX] = "";
 
+    is_replaced = false;
     for (size_t i = 0; rows[_i].states[i]; i++) {
         state = rows[_i].states[i];
         now_ms += LOOK_MS;
@@ -114,6 +120,6 @@ int main(void)
 {
     TCase *watch = tcase_create("service_watch");
 
-    tcase_add_loop_test(watch, a_load_balancer_that_comes_up_is_no_gap, 0, ROWS(rows));
+    tcase_add_loop_test(watch, what_comes_up_or_is_replaced_is_no_gap, 0, ROWS(rows));
     return run_cases("service_watch", watch);
 }

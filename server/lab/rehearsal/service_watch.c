@@ -132,6 +132,29 @@ static void note_task(struct service_watch *watch, struct known_task *task, bool
     watch->requests.tasks_failed += !is_answered;
 }
 
+/* A task that is being replaced may be stopped between the listing and the request. So one that
+ * ceases to answer counts only if it is still listed. If it has died, the next look finds one too
+ * few. */
+static void note_tasks(struct service_watch *watch, const struct round *round)
+{
+    const struct service_api leader = {watch->api.endpoint, API_MS, false}; /* Stale reads lag. */
+    struct service_tasks listed = {0};
+    bool has_asked = false, is_listed_anew = false;
+
+    for (size_t i = 0; i < round->task_count; i++) {
+        struct known_task *task = &watch->known[round->tasks[i]];
+        bool ceases = task->state == TASK_ANSWERS && !round->questions[i].is_answered;
+
+        if (ceases && !has_asked)
+            is_listed_anew = service_tasks_look(&leader, watch->name, &listed);
+        has_asked |= ceases;
+        if (!ceases || !is_listed_anew ||
+            service_tasks_find(&listed, watch->tasks.all[round->tasks[i]].id))
+            note_task(watch, task, round->questions[i].is_answered);
+    }
+    service_tasks_fini(&listed);
+}
+
 /* The nodes of a load balancer share its address, and each begins to serve in its own time. */
 static bool do_all_nodes_answer(const struct service_watch *watch)
 {
@@ -170,8 +193,7 @@ static enum watch_balancer ask(struct service_watch *watch)
     watch->turn += IN_TURN;
     round.questions[round.task_count].address = watch->balancer;
     survey(round.questions, round.task_count + asks_balancer, ANSWER_MS);
-    for (size_t i = 0; i < round.task_count; i++)
-        note_task(watch, &watch->known[round.tasks[i]], round.questions[i].is_answered);
+    note_tasks(watch, &round);
     if (!asks_balancer)
         return WATCH_NO_BALANCER;
     return note_balancer(watch, round.questions[round.task_count].is_answered);
