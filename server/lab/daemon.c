@@ -260,7 +260,7 @@ static char *come_up(struct daemon *daemon)
 
     if (r < 0)
         return failure("the control socket", r);
-    r = fabric_open(&daemon->loop, daemon->layout, daemon->faults, uv_hrtime(), &daemon->fabric);
+    r = fabric_open(daemon->layout, daemon->faults, uv_hrtime(), &daemon->fabric);
     if (r < 0)
         return failure("the fabric", r);
     fabric_attach(daemon->fabric, daemon->traffic);

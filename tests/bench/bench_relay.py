@@ -47,16 +47,23 @@ class Pair:
         return {f"{name}_per_s": count / SECONDS, f"{name}_per_core_s": count / (self.cpu_s() - before)}
 
 
+def lateness(pair, name):
+    took = pair.client("paced")
+    if took["min"] < DELAY_US:
+        raise common.Failed(f"a message took {took['min']} us, less than its delay")
+    return {f"{name}_{share}_us": took[share] - DELAY_US for share in ("p50", "p90", "p99")}
+
+
 def one_round(pair):
     figures = pair.rates("bulk", "relay_mbit", 1e6) | pair.rates("messages", "relay_messages", 1)
     figures["relay_connect_us"] = pair.client("paced")["connect_us"]
     pair.lab.cais("delay", "client", "server", f"{DELAY_US}us")
     figures |= pair.rates("bulk", "relay_delayed_mbit", 1e6)
-    took = pair.client("paced")
+    figures |= lateness(pair, "relay_late")
+    with common.processors_busy():
+        figures |= lateness(pair, "relay_busy_late")
     pair.lab.cais("heal")
-    if took["min"] < DELAY_US:
-        raise common.Failed(f"a message took {took['min']} us, less than its delay")
-    return figures | {f"relay_late_{name}_us": took[name] - DELAY_US for name in ("p50", "p90", "p99")}
+    return figures
 
 
 def run(rounds):

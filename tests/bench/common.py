@@ -58,6 +58,25 @@ def run(words, timeout, cwd=ROOT, **variables):
 
 
 @contextlib.contextmanager
+def processors_busy():
+    """Two loops for each processor, in sessions of their own as tasks are."""
+    loops = [subprocess.Popen(["sh", "-c", "while [ -d /proc/$PPID ]; do :; done"], start_new_session=True)
+             for _ in range(2 * os.cpu_count())]
+    try:
+        yield
+    finally:
+        for loop in loops:
+            loop.kill()
+            loop.wait()
+
+
+def processor_ticks():
+    """All of them so far, and those that a hypervisor gave to others."""
+    ticks = [int(word) for word in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    return sum(ticks), ticks[7]
+
+
+@contextlib.contextmanager
 def scratch(name):
     """A directory that is gone afterwards, unless it is to be kept."""
     SCRATCH.mkdir(parents=True, exist_ok=True)

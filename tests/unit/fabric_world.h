@@ -1,6 +1,6 @@
 /*
  * The fabric, with this test as every node: it listens where managers would and calls from
- * their addresses. One loop, run until what is expected has happened or a bound has passed.
+ * their addresses. It waits until what is expected has happened or a bound has passed.
  */
 #pragma once
 
@@ -21,17 +21,15 @@
 
 enum { BOUND_MS = 10000, A_WHILE_MS = 60, PEERS = 2 };
 
-static uv_loop_t loop;
-static uv_timer_t tick;
 static struct layout *layout;
 static struct faults *faults;
 static struct fabric *fabric;
 static int listening;      /* m2's peer port. */
 static int caller, callee; /* A connection from m1 to m2. */
 
-static inline void ticked(uv_timer_t *timer)
+static inline void rest(void)
 {
-    (void)timer;
+    uv_sleep(1);
 }
 
 static inline uint64_t now_ms(void)
@@ -39,13 +37,13 @@ static inline uint64_t now_ms(void)
     return uv_hrtime() / 1000000;
 }
 
-/* Run the loop until the condition holds; fail after the bound. */
+/* Wait until the condition holds; fail after the bound. */
 #define until(condition)                                                                           \
     do {                                                                                           \
         uint64_t end_ = now_ms() + BOUND_MS;                                                       \
         while (!(condition)) {                                                                     \
             ck_assert_msg(now_ms() < end_, "never: %s", #condition);                               \
-            uv_run(&loop, UV_RUN_ONCE);                                                            \
+            rest();                                                                                \
         }                                                                                          \
     } while (0)
 
@@ -112,16 +110,13 @@ static inline void set_up(void)
     struct layout_options options;
     int r = -EADDRINUSE;
 
-    uv_loop_init(&loop);
-    uv_timer_init(&loop, &tick);
-    uv_timer_start(&tick, ticked, 1, 1);
     for (int i = 0; i < 20 && r == -EADDRINUSE; i++) {
         layout_options_default(&options);
         options.workers = 3;
         options.api_port = free_port(0x7f010101);
         layout = layout_new(&options);
         faults = faults_new(layout);
-        r = fabric_open(&loop, layout, faults, 1, &fabric);
+        r = fabric_open(layout, faults, 1, &fabric);
         if (r < 0) {
             faults_free(faults);
             layout_free(layout);
@@ -135,9 +130,6 @@ static inline void set_up(void)
 static inline void tear_down(void)
 {
     fabric_close(fabric);
-    uv_close((uv_handle_t *)&tick, NULL);
-    uv_run(&loop, UV_RUN_DEFAULT);
-    ck_assert_int_eq(uv_loop_close(&loop), 0); /* Nothing was left in the loop. */
     faults_free(faults);
     layout_free(layout);
     close(listening);

@@ -18,6 +18,14 @@ START_TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
 }
 END_TEST
 
+START_TEST(bytes_pass_while_the_daemon_waits_for_something)
+{
+    pair("m1");
+    say(caller, "hello");
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = callee, .events = POLLIN}, 1, BOUND_MS), 1);
+}
+END_TEST
+
 START_TEST(a_stranger_is_refused)
 {
     caller = call_from((struct in_addr){htonl(INADDR_LOOPBACK)}, 1);
@@ -75,7 +83,7 @@ START_TEST(a_face_that_is_taken_is_an_error)
 {
     struct fabric *other = NULL;
 
-    ck_assert_int_eq(fabric_open(&loop, layout, faults, 1, &other), -EADDRINUSE);
+    ck_assert_int_eq(fabric_open(layout, faults, 1, &other), -EADDRINUSE);
     ck_assert_ptr_null(other);
 }
 END_TEST
@@ -86,6 +94,7 @@ int main(void)
 
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, bytes_pass_both_ways_and_the_callee_sees_who_calls);
+    tcase_add_test(tc, bytes_pass_while_the_daemon_waits_for_something);
     tcase_add_test(tc, a_stranger_is_refused);
     tcase_add_test(tc, a_call_to_a_dead_process_is_reset_at_once);
     tcase_add_test(tc, half_a_close_is_half_a_close);

@@ -3,10 +3,7 @@
 
 static void for_a_while(void)
 {
-    uint64_t end = now_ms() + A_WHILE_MS;
-
-    while (now_ms() < end)
-        uv_run(&loop, UV_RUN_ONCE);
+    uv_sleep(A_WHILE_MS);
 }
 
 static void cut(const char *a, const char *b, bool one_way)
@@ -84,10 +81,15 @@ END_TEST
 
 START_TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
 {
+    enum { CALLS = 20 };
+    int calls[CALLS];
+
     cut("m1", "m2", false);
-    for (int i = 0; i < 20; i++)
-        close(call("m1"));
-    until(fabric_count(fabric) > 0);
+    for (int i = 0; i < CALLS; i++)
+        calls[i] = call("m1");
+    until(fabric_count(fabric) == CALLS);
+    for (int i = 0; i < CALLS; i++)
+        close(calls[i]);
     until(fabric_count(fabric) == 0);
     heal();
     for_a_while();
@@ -181,7 +183,8 @@ static size_t fill(int fd)
         if (n > 0)
             total += (size_t)n;
         refusals = n > 0 ? 0 : refusals + 1;
-        uv_run(&loop, n > 0 ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+        if (n <= 0)
+            rest();
     }
     return total;
 }

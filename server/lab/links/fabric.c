@@ -1,3 +1,8 @@
+/*
+ * The public functions run on the daemon's thread, and hand their work to the fabric's
+ * (loop_thread.h). Only during such a call may that read the faults and the conditions: it notes
+ * what they say for each link, and new connections go by that.
+ */
 #include "server/lab/links/fabric.h"
 
 #include <arpa/inet.h>
@@ -11,7 +16,9 @@
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
 #include "server/base/log.h"
+#include "server/base/punctual.h"
 #include "server/lab/links/gate.h"
+#include "server/lab/links/loop_thread.h"
 #include "server/lab/links/relay.h"
 
 /* A port of a manager's face. */
@@ -20,6 +27,12 @@ struct face {
     size_t manager;
     unsigned port;
     struct gate *gate;
+};
+
+/* The way from a node to a manager, and back. */
+struct link {
+    struct line lines[2];
+    uint64_t busy_us[2]; /* See flow.h. */
 };
 
 /* A connection from a node to a manager. */
@@ -31,44 +44,24 @@ struct wire {
 };
 
 struct fabric {
-    uv_loop_t *loop;
+    struct loop_thread *thread;
     const struct layout *layout;
     const struct faults *faults;
     const struct conditions *conditions; /* NULL: there are none. */
     struct timers *timers;
     struct rng rng;
-    uint64_t (*busy_us)[2]; /* By callee, caller and direction (flow.h). */
+    struct link *links; /* By callee and caller. */
     struct face *faces;
     size_t face_count;
     struct list wires;
     size_t wire_count;
-    bool closing;
 };
 
-static void free_when_over(struct fabric *fabric)
-{
-    if (!fabric->closing || fabric->wire_count > 0)
-        return;
-    timers_close(fabric->timers);
-    free(fabric->busy_us);
-    free(fabric->faces);
-    free(fabric);
-}
+/* ---- links */
 
-static void wire_ended(void *owner)
+static struct link *link_of(const struct fabric *fabric, size_t caller, size_t callee)
 {
-    struct wire *wire = owner;
-    struct fabric *fabric = wire->fabric;
-
-    list_remove(&wire->link);
-    fabric->wire_count--;
-    free(wire);
-    free_when_over(fabric);
-}
-
-static struct sockaddr_in source_of(const struct layout *layout, size_t node)
-{
-    return (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = layout->nodes[node].face};
+    return &fabric->links[callee * fabric->layout->node_count + caller];
 }
 
 static struct party party_of(size_t node)
@@ -86,20 +79,61 @@ static struct line line_of(const struct fabric *fabric, size_t from, size_t to)
     return line_add(line, conditions_line(fabric->conditions, &sender, &receiver));
 }
 
+static void note_lines(struct fabric *fabric)
+{
+    for (size_t callee = 0; callee < fabric->layout->manager_count; callee++) {
+        for (size_t caller = 0; caller < fabric->layout->node_count; caller++) {
+            struct link *link = link_of(fabric, caller, callee);
+
+            link->lines[RELAY_OUT] = line_of(fabric, caller, callee);
+            link->lines[RELAY_BACK] = line_of(fabric, callee, caller);
+        }
+    }
+}
+
+static void refresh(void *context)
+{
+    struct fabric *fabric = context;
+
+    note_lines(fabric);
+    list_each (link, &fabric->wires) {
+        struct wire *wire = list_entry(link, struct wire, link);
+
+        for (int way = 0; way < 2; way++)
+            relay_set_line(wire->relay, way,
+                           link_of(fabric, wire->caller, wire->callee)->lines[way]);
+    }
+}
+
+void fabric_refresh(struct fabric *fabric)
+{
+    loop_thread_call(fabric->thread, refresh, fabric);
+}
+
+/* ---- wires */
+
+static void wire_ended(void *owner)
+{
+    struct wire *wire = owner;
+
+    list_remove(&wire->link);
+    wire->fabric->wire_count--;
+    free(wire);
+}
+
 static void join(struct face *face, int fd, size_t caller)
 {
     struct fabric *fabric = face->fabric;
     struct wire *wire = mem_new(struct wire);
-    uint64_t *busy_us = fabric->busy_us[face->manager * fabric->layout->node_count + caller];
+    struct link *link = link_of(fabric, caller, face->manager);
     struct relay_options options = {
         .caller = fd,
-        .source = source_of(fabric->layout, caller),
+        .source = {.sin_family = AF_INET, .sin_addr = fabric->layout->nodes[caller].face},
         .target = layout_real(fabric->layout, face->manager, face->port),
-        .lines[RELAY_OUT] = line_of(fabric, caller, face->manager),
-        .lines[RELAY_BACK] = line_of(fabric, face->manager, caller),
+        .lines = {link->lines[RELAY_OUT], link->lines[RELAY_BACK]},
         .timers = fabric->timers,
         .rng = &fabric->rng,
-        .busy_us = {&busy_us[RELAY_OUT], &busy_us[RELAY_BACK]},
+        .busy_us = {&link->busy_us[RELAY_OUT], &link->busy_us[RELAY_BACK]},
         .ended = wire_ended,
         .owner = wire,
     };
@@ -108,7 +142,7 @@ static void join(struct face *face, int fd, size_t caller)
     wire->fabric = fabric;
     wire->caller = caller;
     wire->callee = face->manager;
-    r = relay_open(fabric->loop, &options, &wire->relay);
+    r = relay_open(loop_thread_loop(fabric->thread), &options, &wire->relay);
     if (r < 0) {
         log_error("fabric.failed error=\"%s\" trace=\"%s\"", strerror(-r), err_trace());
         free(wire);
@@ -145,74 +179,99 @@ static int face_open(struct fabric *fabric, size_t manager, unsigned port)
     int r;
 
     *face = (struct face){.fabric = fabric, .manager = manager, .port = port};
-    r = gate_open(fabric->loop, &options, &face->gate);
+    r = gate_open(loop_thread_loop(fabric->thread), &options, &face->gate);
     if (r < 0)
         return err_up(r);
     fabric->face_count++;
     return 0;
 }
 
-int fabric_open(uv_loop_t *loop, const struct layout *layout, const struct faults *faults,
-                uint64_t seed, struct fabric **out)
-{
-    struct fabric *fabric = mem_new(struct fabric);
-    int r = timers_open(loop, &fabric->timers);
+struct counting {
+    const struct fabric *fabric;
+    size_t count;
+};
 
-    fabric->loop = loop;
-    fabric->layout = layout;
-    fabric->faults = faults;
-    fabric->faces = mem_new_array(struct face, layout->manager_count * LAYOUT_PORTS);
-    fabric->busy_us =
-        mem_zeroed(layout->manager_count * layout->node_count, sizeof *fabric->busy_us);
-    rng_seed(&fabric->rng, seed);
-    list_init(&fabric->wires);
-    for (size_t i = 0; r == 0 && i < layout->manager_count * LAYOUT_PORTS; i++)
-        r = face_open(fabric, i / LAYOUT_PORTS, (unsigned)(i % LAYOUT_PORTS));
-    if (r < 0) {
-        fabric_close(fabric);
-        return err_up(r);
-    }
-    *out = fabric;
-    return 0;
+static void count_wires(void *context)
+{
+    struct counting *counting = context;
+
+    counting->count = counting->fabric->wire_count;
 }
 
-void fabric_close(struct fabric *fabric)
+size_t fabric_count(const struct fabric *fabric)
 {
-    if (!fabric)
-        return;
-    must(!fabric->closing);
-    fabric->closing = true;
-    for (size_t i = 0; i < fabric->face_count; i++)
-        gate_close(fabric->faces[i].gate);
-    list_each (link, &fabric->wires)
-        relay_reset(list_entry(link, struct wire, link)->relay);
-    free_when_over(fabric);
+    struct counting counting = {.fabric = fabric};
+
+    loop_thread_call(fabric->thread, count_wires, &counting);
+    return counting.count;
 }
 
-void fabric_refresh(struct fabric *fabric)
+/* ---- resets */
+
+struct reset {
+    struct fabric *fabric;
+    bool (*hits)(const struct wire *wire, const void *which);
+    const void *which;
+    size_t count;
+};
+
+static void reset_hit(void *context)
 {
-    list_each (link, &fabric->wires) {
+    struct reset *reset = context;
+
+    list_each (link, &reset->fabric->wires) {
         struct wire *wire = list_entry(link, struct wire, link);
 
-        relay_set_line(wire->relay, RELAY_OUT, line_of(fabric, wire->caller, wire->callee));
-        relay_set_line(wire->relay, RELAY_BACK, line_of(fabric, wire->callee, wire->caller));
+        if (!reset->hits(wire, reset->which))
+            continue;
+        relay_reset(wire->relay);
+        reset->count++;
     }
+}
+
+static size_t reset_wires(struct reset reset)
+{
+    loop_thread_call(reset.fabric->thread, reset_hit, &reset);
+    return reset.count;
+}
+
+static bool is_of_pairs(const struct wire *wire, const void *which)
+{
+    const bool *pairs = which;
+    size_t n = wire->fabric->layout->node_count;
+
+    return pairs[wire->caller * n + wire->callee] || pairs[wire->callee * n + wire->caller];
 }
 
 size_t fabric_reset(struct fabric *fabric, const bool *pairs)
 {
-    size_t n = fabric->layout->node_count;
-    size_t count = 0;
+    return reset_wires((struct reset){.fabric = fabric, .hits = is_of_pairs, .which = pairs});
+}
 
-    list_each (link, &fabric->wires) {
-        struct wire *wire = list_entry(link, struct wire, link);
+static bool is_of_node(const struct wire *wire, const void *which)
+{
+    const size_t *node = which;
 
-        if (!pairs[wire->caller * n + wire->callee] && !pairs[wire->callee * n + wire->caller])
-            continue;
-        relay_reset(wire->relay);
-        count++;
-    }
-    return count;
+    return wire->caller == *node || wire->callee == *node;
+}
+
+void fabric_reset_node(struct fabric *fabric, size_t node)
+{
+    reset_wires((struct reset){.fabric = fabric, .hits = is_of_node, .which = &node});
+}
+
+/* ---- as a back end of traffic */
+
+static bool is_of_rule(const struct wire *wire, const void *rule)
+{
+    struct party caller = party_of(wire->caller), callee = party_of(wire->callee);
+
+    return traffic_rule_joins(rule, &caller, &callee);
+}
+
+static size_t reset_joined(void *fabric, const struct traffic_rule *rule)
+{
+    return reset_wires((struct reset){.fabric = fabric, .hits = is_of_rule, .which = rule});
 }
 
 static char *conditions_changed(void *owner, const struct conditions *conditions)
@@ -224,23 +283,6 @@ static char *conditions_changed(void *owner, const struct conditions *conditions
     return NULL;
 }
 
-static size_t reset_joined(void *owner, const struct traffic_rule *rule)
-{
-    struct fabric *fabric = owner;
-    size_t count = 0;
-
-    list_each (link, &fabric->wires) {
-        struct wire *wire = list_entry(link, struct wire, link);
-        struct party caller = party_of(wire->caller), callee = party_of(wire->callee);
-
-        if (!traffic_rule_joins(rule, &caller, &callee))
-            continue;
-        relay_reset(wire->relay);
-        count++;
-    }
-    return count;
-}
-
 void fabric_attach(struct fabric *fabric, struct traffic *traffic)
 {
     struct traffic_back_end back_end = {
@@ -249,17 +291,72 @@ void fabric_attach(struct fabric *fabric, struct traffic *traffic)
     traffic_attach(traffic, TRAFFIC_LINKS, &back_end);
 }
 
-void fabric_reset_node(struct fabric *fabric, size_t node)
-{
-    list_each (link, &fabric->wires) {
-        struct wire *wire = list_entry(link, struct wire, link);
+/* ---- life */
 
-        if (wire->caller == node || wire->callee == node)
-            relay_reset(wire->relay);
-    }
+struct opening {
+    struct fabric *fabric;
+    int r;
+};
+
+static void open_faces(void *context)
+{
+    struct opening *opening = context;
+    struct fabric *fabric = opening->fabric;
+    int r = timers_open(loop_thread_loop(fabric->thread), &fabric->timers);
+
+    punctual_begin();
+    note_lines(fabric);
+    for (size_t i = 0; r == 0 && i < fabric->layout->manager_count * LAYOUT_PORTS; i++)
+        r = face_open(fabric, i / LAYOUT_PORTS, (unsigned)(i % LAYOUT_PORTS));
+    opening->r = r;
 }
 
-size_t fabric_count(const struct fabric *fabric)
+int fabric_open(const struct layout *layout, const struct faults *faults, uint64_t seed,
+                struct fabric **out)
 {
-    return fabric->wire_count;
+    struct opening opening = {0};
+    struct loop_thread *thread;
+    struct fabric *fabric;
+    int r = loop_thread_open("fabric", &thread);
+
+    if (r < 0)
+        return err_up(r);
+    opening.fabric = fabric = mem_new(struct fabric);
+    fabric->thread = thread;
+    fabric->layout = layout;
+    fabric->faults = faults;
+    fabric->faces = mem_new_array(struct face, layout->manager_count * LAYOUT_PORTS);
+    fabric->links = mem_new_array(struct link, layout->manager_count * layout->node_count);
+    rng_seed(&fabric->rng, seed);
+    list_init(&fabric->wires);
+    loop_thread_call(thread, open_faces, &opening);
+    if (opening.r < 0) {
+        fabric_close(fabric);
+        return err_new(opening.r);
+    }
+    *out = fabric;
+    return 0;
+}
+
+static void close_handles(void *context)
+{
+    struct fabric *fabric = context;
+
+    for (size_t i = 0; i < fabric->face_count; i++)
+        gate_close(fabric->faces[i].gate);
+    list_each (link, &fabric->wires)
+        relay_reset(list_entry(link, struct wire, link)->relay);
+    timers_close(fabric->timers);
+}
+
+void fabric_close(struct fabric *fabric)
+{
+    if (!fabric)
+        return;
+    loop_thread_call(fabric->thread, close_handles, fabric);
+    loop_thread_close(fabric->thread);
+    must(fabric->wire_count == 0);
+    free(fabric->links);
+    free(fabric->faces);
+    free(fabric);
 }

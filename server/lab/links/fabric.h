@@ -8,11 +8,13 @@
  *
  * A connection to a process that does not run is reset at once. One over a cut line is accepted but
  * gets no data, which is as close as a relay comes to lost packets.
+ *
+ * It has a thread of its own, so that managers hear each other while the daemon starts or ends
+ * processes. All of these have had their effect when they return.
  */
 #pragma once
 
 #include <stdint.h>
-#include <uv.h>
 
 #include "proto/base/scope.h"
 #include "server/lab/layout.h"
@@ -23,17 +25,16 @@ struct fabric;
 
 /* Listen on every manager's face. Borrows layout and faults until fabric_close(); the seed is for
  * jitter. Gives *out. */
-int fabric_open(uv_loop_t *loop, const struct layout *layout, const struct faults *faults,
-                uint64_t seed, struct fabric **out);
+int fabric_open(const struct layout *layout, const struct faults *faults, uint64_t seed,
+                struct fabric **out);
 
-/* Stop listening and close all connections. Takes the fabric; freed by a later iteration of the
- * loop. NULL is fine. */
+/* Stop listening and close all connections. Takes the fabric. NULL is fine. */
 void fabric_close(struct fabric *fabric);
 
 /* Add the conditions of traffic to the faults, until fabric_close(). */
 void fabric_attach(struct fabric *fabric, struct traffic *traffic);
 
-/* Apply changed faults to all connections. */
+/* Apply changed faults to all connections, and to later ones. */
 void fabric_refresh(struct fabric *fabric);
 
 /* Reset the connections between marked pairs (faults_pairs()), in either direction. Returns how

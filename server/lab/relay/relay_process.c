@@ -11,6 +11,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/base/punctual.h"
 #include "server/lab/relay/dispatch.h"
 #include "server/lab/relay/tap.h"
 #include "server/worker/release.h"
@@ -137,6 +138,7 @@ static _Noreturn void serve(const struct layout *layout, const char *dir)
     uv_signal_init(&server.loop, &server.children);
     uv_signal_start(&server.children, reap, SIGCHLD);
     reap(NULL, 0);
+    punctual_begin();
     uv_run(&server.loop, UV_RUN_DEFAULT);
     _exit(1);
 }

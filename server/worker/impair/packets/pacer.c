@@ -10,6 +10,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/must.h"
+#include "server/base/punctual.h"
 #include "server/worker/release.h"
 
 #define NS_PER_S UINT64_C(1000000000)
@@ -71,8 +72,7 @@ static void *run(void *context)
     eventfd_t rings;
 
     prctl(PR_SET_NAME, "packets");
-    prctl(PR_SET_TIMERSLACK, 1L);
-    pthread_setschedparam(pthread_self(), SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
+    punctual_begin();
     while (!pacer->is_over) {
         await(pacer, serve_round(pacer));
         if (pacer->polled[pacer->count].revents && eventfd_read(pacer->bell, &rings) == 0) {
