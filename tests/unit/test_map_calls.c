@@ -1,7 +1,9 @@
 /* Watch calls at a leader whose map is large. The core and the gRPC server are stand-ins. */
 #include "proto/limits.h"
 #include "server/api/ec2/map/map.h"
+#include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_calls.h"
+#include "server/manager/dispatch/map_pace.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 
@@ -14,11 +16,13 @@ struct caller {
 
 static uv_loop_t loop;
 static struct map_calls *calls;
-static size_t bytes_sent, reads;
+static size_t bytes_sent, reads, looks;
+static uint64_t clock_ms;
 
 /* ---- stand-ins */
 
 __typeof__(core_status) __wrap_core_status;
+__typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
 __typeof__(grpc_call_peer) __wrap_grpc_call_peer;
 __typeof__(grpc_reply) __wrap_grpc_reply;
 __typeof__(grpc_fail) __wrap_grpc_fail;
@@ -27,7 +31,13 @@ __typeof__(map_read) __wrap_map_read, __real_map_read;
 void __wrap_core_status(struct core *core, struct core_status *out)
 {
     (void)core;
+    looks++;
     *out = (struct core_status){.ready = true, .applied_index = w.index};
+}
+
+uint64_t __wrap_core_loop_now_ms(void)
+{
+    return clock_ms;
 }
 
 const struct identity *__wrap_grpc_call_peer(const struct grpc_call *call)
@@ -95,7 +105,8 @@ static Network__Version lead_with_map_of(size_t bytes)
     report_host(register_worker(1, "default", 1, 1, 1));
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     report_host(register_worker(2, "default", 1, 1, 1));
-    inflate_map(bytes);
+    if (bytes > 0)
+        inflate_map(bytes);
     ck_assert_int_eq(txn_commit(w.txn), 0);
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     calls = map_calls_open(&loop, NULL, w.env);
@@ -112,19 +123,24 @@ static void stop_leading(void)
 }
 
 /* version: NULL asks for the whole map. */
-static void watch(struct caller *caller, Network__Version *version)
+static void watch_as(unsigned worker, struct caller *caller, Network__Version *version)
 {
     Network__WatchRequest request = NETWORK__WATCH_REQUEST__INIT;
     uint8_t packed[128];
     size_t len;
 
     *caller = (struct caller){0};
-    request.worker_id = id_of(1);
+    request.worker_id = id_of(worker);
     request.session = 1;
     request.version = version;
     len = network__watch_request__pack(&request, packed);
     ck_assert(map_calls_called(calls, (struct grpc_call *)caller, "/worker.Dispatcher/Watch",
                                (struct bytes){packed, len}));
+}
+
+static void watch(struct caller *caller, Network__Version *version)
+{
+    watch_as(1, caller, version);
 }
 
 static void wait_for(const struct caller *caller)
@@ -197,7 +213,108 @@ START_TEST(calls_whose_answer_is_ready_end_when_the_manager_stops)
 }
 END_TEST
 
-RUN_TESTS("map calls", a_map_that_is_too_large_keeps_no_change_from_others,
+/* ---- the pace */
+
+static void begin_change(void)
+{
+    ck_assert_int_eq(env_write(w.env, &w.txn), 0);
+}
+
+static Network__Version end_change(void)
+{
+    Network__Version version;
+
+    ck_assert_int_eq(map_version(w.txn, &version), 0);
+    ck_assert_int_eq(txn_commit(w.txn), 0);
+    return version;
+}
+
+static Network__Version join(unsigned worker)
+{
+    begin_change();
+    report_host(register_worker(worker, "default", 1, 1, 1));
+    return end_change();
+}
+
+/* The workers have just been told of a change, and wait again. Returns the version that they have.
+ */
+static Network__Version pause_with(struct caller callers[CALLERS])
+{
+    Network__Version before = lead_with_map_of(0), told = join(3);
+
+    for (size_t i = 0; i < CALLERS; i++)
+        watch(&callers[i], &before);
+    wait_for(&callers[CALLERS - 1]);
+    for (size_t i = 0; i < CALLERS; i++)
+        watch(&callers[i], &told);
+    return told;
+}
+
+static void let_it_look(void)
+{
+    for (size_t before = looks; looks == before;)
+        uv_run(&loop, UV_RUN_ONCE);
+}
+
+START_TEST(workers_that_join_one_by_one_are_told_to_others_together)
+{
+    struct caller callers[CALLERS];
+
+    pause_with(callers);
+    reads = 0;
+    for (unsigned worker = 4; worker < 8; worker++) {
+        join(worker);
+        let_it_look();
+        ck_assert(!callers[0].has_ended);
+    }
+    clock_ms += (uint64_t)CALLERS * MAP_PAUSE_PER_ANSWER_MS;
+    let_it_look();
+    ck_assert(callers[0].has_ended && callers[CALLERS - 1].has_ended);
+    ck_assert_uint_eq(reads, 1);
+    stop_leading();
+}
+END_TEST
+
+START_TEST(a_worker_hears_of_itself_during_a_pause)
+{
+    struct caller callers[CALLERS], newcomer, without_map;
+    Network__Version told = pause_with(callers), with_itself = join(4);
+
+    watch_as(4, &newcomer, &told);
+    watch_as(4, &without_map, NULL);
+    let_it_look();
+    ck_assert(newcomer.has_ended && without_map.has_ended);
+    join(5);
+    watch_as(4, &newcomer, &with_itself);
+    let_it_look();
+    ck_assert(!newcomer.has_ended && !callers[0].has_ended);
+    stop_leading();
+}
+END_TEST
+
+START_TEST(a_change_of_rules_does_not_wait_for_a_pause)
+{
+    Network__Change change = NETWORK__CHANGE__INIT;
+    struct caller callers[CALLERS];
+    struct key key;
+
+    pause_with(callers);
+    key_seq(&key, join(4).number + 1);
+    let_it_look();
+    begin_change();
+    change.kind = NETWORK__CHANGE_KIND__CHANGE_LAYOUT;
+    change.time_ms = 1;
+    ck_assert_int_eq(record_put(w.txn, TABLE_NETWORK_CHANGE, &key, &change.base), 0);
+    end_change();
+    let_it_look();
+    ck_assert(callers[0].has_ended);
+    stop_leading();
+}
+END_TEST
+
+RUN_TESTS("map calls", workers_that_join_one_by_one_are_told_to_others_together,
+          a_worker_hears_of_itself_during_a_pause, a_change_of_rules_does_not_wait_for_a_pause,
+          a_map_that_is_too_large_keeps_no_change_from_others,
           a_large_answer_is_read_once_and_copied_for_a_few_at_a_time,
           the_thread_has_other_turns_between_two_large_reads,
           calls_whose_answer_is_ready_end_when_the_manager_stops)

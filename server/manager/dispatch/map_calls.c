@@ -18,6 +18,7 @@
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/dispatch/map_pace.h"
 #include "server/net/tls/identity.h"
 
 enum {
@@ -34,12 +35,15 @@ struct waiting {
     struct list link;
     struct grpc_call *call;
     Network__WatchRequest *request;
+    uint64_t worker_seq;
     uint64_t since_ms;
+    bool is_due; /* As of the last look. */
 };
 
 struct map_calls {
     struct core *core;
     struct env *env;
+    struct map_pace pace;
     uv_timer_t timer;      /* Runs while calls wait, or it rests. */
     struct list waiting;   /* The oldest first. */
     struct buffer answer;  /* The last that was read, */
@@ -90,16 +94,19 @@ static void send_ready(struct map_calls *calls)
         if (calls->sent_bytes >= TICK_SEND_BYTES)
             return;
         calls->sent_bytes += calls->answer.len;
+        map_pace_count(&calls->pace);
         grpc_reply(waiting->call, (struct bytes){calls->answer.base, calls->answer.len});
         waiting_free(waiting);
     }
 }
 
-/* The calls that have this version become ready: mostly that is every one. */
+/* The calls that are due and have this version become ready: mostly that is every one. */
 static void gather_alike(struct map_calls *calls, const Network__Version *since)
 {
     list_each (link, &calls->waiting) {
-        if (!versions_equal(list_entry(link, struct waiting, link)->request->version, since))
+        const struct waiting *waiting = list_entry(link, struct waiting, link);
+
+        if (!waiting->is_due || !versions_equal(waiting->request->version, since))
             continue;
         list_remove(link);
         list_append(&calls->ready, link);
@@ -144,12 +151,27 @@ static bool may_read(const struct map_calls *calls)
     return list_is_empty(&calls->ready) && calls->read_bytes < TICK_READ_BYTES;
 }
 
-static struct waiting *first_behind(struct map_calls *calls, const Network__Version *present)
+static int mark_due(struct map_calls *calls, struct txn *txn, const Network__Version *present)
+{
+    int r = map_pace_look(&calls->pace, txn, present->number, core_loop_now_ms());
+
+    list_each (link, &calls->waiting) {
+        struct waiting *waiting = list_entry(link, struct waiting, link);
+        const Network__Version *known = waiting->request->version;
+
+        waiting->is_due =
+            !known || (!versions_equal(known, present) &&
+                       !map_pace_holds_for(&calls->pace, waiting->worker_seq, known->number));
+    }
+    return err_up(r);
+}
+
+static struct waiting *first_due(struct map_calls *calls)
 {
     list_each (link, &calls->waiting) {
         struct waiting *waiting = list_entry(link, struct waiting, link);
 
-        if (!versions_equal(waiting->request->version, present))
+        if (waiting->is_due)
             return waiting;
     }
     return NULL;
@@ -159,14 +181,16 @@ static int look(struct map_calls *calls)
 {
     scope(txn_abort) struct txn *txn = NULL;
     Network__Version present;
-    struct waiting *behind;
+    struct waiting *due;
     int r = env_read(calls->env, &txn);
 
     if (r == 0)
         r = map_version(txn, &present);
-    while (r == 0 && may_read(calls) && (behind = first_behind(calls, &present)))
-        r = answer_alike(calls, txn, behind->request->version);
-    calls->has_new = !may_read(calls);
+    if (r == 0)
+        r = mark_due(calls, txn, &present);
+    while (r == 0 && may_read(calls) && (due = first_due(calls)))
+        r = answer_alike(calls, txn, due->request->version);
+    calls->has_new = !may_read(calls) || map_pace_holds(&calls->pace);
     return err_up(r);
 }
 
@@ -281,7 +305,7 @@ static bool is_news(struct txn *txn, const State__Worker *worker, const Network_
 }
 
 /* False: the tables do not show the caller's session. */
-static bool hear(struct map_calls *calls, const Network__WatchRequest *request)
+static bool hear(struct map_calls *calls, const Network__WatchRequest *request, uint64_t *out_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -292,6 +316,7 @@ static bool hear(struct map_calls *calls, const Network__WatchRequest *request)
         return false;
     if (request->host && is_news(txn, worker, request->host))
         submit(calls, worker, request->host);
+    *out_seq = seq;
     return true;
 }
 
@@ -299,12 +324,13 @@ static bool hear(struct map_calls *calls, const Network__WatchRequest *request)
 
 /* Takes request. */
 static void let_wait(struct map_calls *calls, struct grpc_call *call,
-                     Network__WatchRequest *request)
+                     Network__WatchRequest *request, uint64_t worker_seq)
 {
     struct waiting *waiting = mem_new(struct waiting);
 
     waiting->call = call;
     waiting->request = request;
+    waiting->worker_seq = worker_seq;
     waiting->since_ms = core_loop_now_ms();
     list_append(&calls->waiting, &waiting->link);
     calls->has_new = true;
@@ -318,6 +344,7 @@ bool map_calls_called(struct map_calls *calls, struct grpc_call *call, const cha
     const struct identity *peer = grpc_call_peer(call);
     scope(message_free) ProtobufCMessage *unpacked = NULL;
     const Network__WatchRequest *request;
+    uint64_t seq;
 
     if (strcmp(path, "/worker.Dispatcher/Watch") != 0)
         return false;
@@ -329,10 +356,10 @@ bool map_calls_called(struct map_calls *calls, struct grpc_call *call, const cha
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
-    else if (!hear(calls, request))
+    else if (!hear(calls, request, &seq))
         grpc_fail(call, GRPC_FAILED_PRECONDITION, "the tables do not show this session");
     else
-        let_wait(calls, call, (Network__WatchRequest *)steal(unpacked));
+        let_wait(calls, call, (Network__WatchRequest *)steal(unpacked), seq);
     return true;
 }
 
@@ -362,5 +389,6 @@ void map_calls_close(struct map_calls *calls)
         return;
     fail_all(calls, GRPC_UNAVAILABLE, "this manager is stopping");
     buffer_fini(&calls->answer);
+    map_pace_fini(&calls->pace);
     uv_close((uv_handle_t *)&calls->timer, closed);
 }

@@ -1,7 +1,7 @@
 /*
  * The Watch calls that workers keep waiting at their leader (proto/network.proto): answered when
- * the map of the network has changed, or after a while. What a worker says of itself goes into the
- * log if it is news.
+ * the map of the network has changed (map_pace.h), or after a while. What a worker says of itself
+ * goes into the log if it is news.
  *
  * All of it happens on the worker RPC's thread, by read transactions.
  */

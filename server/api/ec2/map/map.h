@@ -22,6 +22,24 @@ int map_version(struct txn *txn, Network__Version *out);
 /* What has changed since a version; the whole map if `since` is NULL or unknown. Gives *out. */
 int map_read(struct txn *txn, const Network__Version *since, Network__Map **out);
 
+/* Changes of peers, by worker (map_peer_changes.c). All zeroes: none. */
+struct map_peer_changes {
+    struct map_peer_change {
+        uint64_t worker_seq, number;
+    } * items;
+    size_t count;
+};
+
+enum { MAP_NOT_ONLY_PEERS = 1 };
+
+/* The changes after the one with this number. Gives *out. MAP_NOT_ONLY_PEERS: there is another
+ * kind among them, or the journal does not have them all. */
+int map_read_peer_changes(struct txn *txn, uint64_t after_number, struct map_peer_changes *out);
+void map_peer_changes_fini(struct map_peer_changes *changes);
+
+/* The number of a worker's last change among them; 0: it has none. */
+uint64_t map_peer_changed_at(const struct map_peer_changes *changes, uint64_t worker_seq);
+
 /* A map with its cohorts and nothing else. Gives *out. */
 int map_read_members(struct txn *txn, Network__Map **out);
 
