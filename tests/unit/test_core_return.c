@@ -1,4 +1,5 @@
-/* What a leader of many workers tells them for when it is lost (docs/dev/decisions/0042). */
+/* How many workers come back to the next leader (docs/dev/decisions/0042). */
+#include "server/manager/core/core_internal.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
@@ -136,6 +137,70 @@ START_TEST(who_comes_back_to_a_new_leader_is_told_at_once)
 }
 END_TEST
 
+static size_t awaited(void)
+{
+    struct core_status status;
+
+    core_status(leader()->core, &status);
+    return status.workers_awaited;
+}
+
+/* Returns the leader before. */
+static struct server *change_leader_of_all(void)
+{
+    struct server *old = leader();
+
+    all_say(say_register);
+    stop(old);
+    run_until(has_leader, 3000);
+    return old;
+}
+
+START_TEST(a_new_leader_awaits_workers_until_they_have_reported)
+{
+    struct server *old = change_leader_of_all();
+
+    ck_assert_uint_eq(awaited(), MANY);
+    all_say(say_register);
+    run(200);
+    ck_assert_uint_eq(awaited(), MANY);
+    all_say(say_pull);
+    run(200);
+    ck_assert_uint_eq(awaited(), 0);
+    start(old);
+}
+END_TEST
+
+START_TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
+{
+    struct server *old = change_leader_of_all();
+
+    for (size_t i = 0; i < MANY; i++) {
+        say_register(i);
+        if (i % 100 == 0)
+            run(1400);
+    }
+    run(200);
+    ck_assert_uint_eq(leader()->core->connected, MANY);
+    run(4000);
+    ck_assert_uint_eq(leader()->core->connected, 0);
+    start(old);
+}
+END_TEST
+
+START_TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
+{
+    struct server *old = change_leader_of_all();
+
+    run(1500);
+    for (size_t i = 1; i < MANY; i++)
+        say_register(i);
+    run(1900);
+    ck_assert_uint_eq(leader()->core->connected, MANY - 1);
+    start(old);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("core_return");
@@ -144,5 +209,8 @@ int main(void)
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, each_of_many_is_told_the_same_of_their_return);
     tcase_add_test(tc, who_comes_back_to_a_new_leader_is_told_at_once);
+    tcase_add_test(tc, a_new_leader_awaits_workers_until_they_have_reported);
+    tcase_add_test(tc, nobody_is_given_up_while_a_crowd_is_still_coming_back);
+    tcase_add_test(tc, a_crowd_that_is_back_in_time_does_not_put_off_a_loss);
     return run_cases("core", tc);
 }

@@ -80,6 +80,7 @@ struct core_status {
     uint32_t level;         /* Of the cluster (proto/level/level.h), as this manager knows it. */
     bool disk_full;         /* Only the reserve is left, or less. */
     enum member_role role;  /* Of this manager, MEMBER_SPARE while it is no member. */
+    size_t workers_awaited; /* Count as connected, but have not reached this leader yet. */
     struct manager_count voters, standbys;
     int64_t certificate_ends_s; /* End of this manager's certificate, since the epoch; 0: none. */
     char leader_name[LIMIT_NAME_CHARS + 1]; /* "" while there is no leader, or an unknown one. */

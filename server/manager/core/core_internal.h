@@ -99,9 +99,11 @@ struct core {
 
     /* Workers: dispatch.c. */
     struct sessions sessions;
-    size_t connected; /* Workers connected, as last counted. */
+    size_t connected; /* Workers connected, as last counted, */
+    size_t awaited;   /* and those of them that are not back yet. */
     struct {
-        uint64_t checked_ms;
+        uint64_t began_ms, checked_ms;
+        uint64_t straggled_ms;    /* When a worker of a crowd last came back late; 0: none has. */
         bool more;                /* More workers are silent than could be given up at once, */
         uint64_t since_ms;        /* since this time. */
         uint64_t return_until_ms; /* Until then workers that have not come back to this leader are

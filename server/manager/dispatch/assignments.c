@@ -18,8 +18,7 @@
 #include "server/manager/dispatch/secrets.h"
 
 enum {
-    AT_ONCE = 250,        /* Workers that may return to a new leader at once. */
-    RETURN_EACH_US = 600, /* What each worker beyond that costs the leader, and a little more. */
+    RETURN_EACH_US = 600, /* What each worker of a crowd costs the leader, and a little more. */
     FOUND_MS = 1500,      /* By then clients and proxies have looked up a service's name again. */
     GONE_MS = 10000,      /* A manager that was only started again is back by then. */
 };
@@ -69,7 +68,7 @@ uint64_t dispatch_managers_index(const struct core *core)
  * registration to make. It is short enough that none is lost before its turn. */
 static uint32_t spread_ms(const struct core *core)
 {
-    size_t ms = core->connected > AT_ONCE ? core->connected * RETURN_EACH_US / 1000 : 0;
+    size_t ms = core->connected > SESSIONS_CROWD ? core->connected * RETURN_EACH_US / 1000 : 0;
 
     return (uint32_t)(ms < core->config.worker_lost_ms / 2 ? ms : core->config.worker_lost_ms / 2);
 }

@@ -154,7 +154,7 @@ int dispatch_lead(struct core *core)
 {
     int r = sessions_begin(&core->sessions, core->txn, core->now_ms);
 
-    core->connected = sessions_connected(&core->sessions);
+    core->awaited = core->connected = sessions_connected(&core->sessions);
     worker_timeouts_begin(core);
     return err_up(r);
 }

@@ -70,7 +70,7 @@ static int begin_one(void *context, struct txn *txn, uint64_t seq)
         struct session *session = sessions_get(beginning->sessions, seq);
 
         session->heard_ms = beginning->now_ms; /* It has a full interval to return. */
-        session->connected = true;
+        session->connected = session->is_inherited = true;
     }
     state__worker_usage__free_unpacked(usage, NULL);
     return 0;
@@ -89,6 +89,18 @@ size_t sessions_connected(const struct sessions *sessions)
 
     for (size_t seq = 0; seq < sessions->count; seq++)
         count += sessions->items[seq] && sessions->items[seq]->connected;
+    return count;
+}
+
+size_t sessions_awaited(const struct sessions *sessions)
+{
+    size_t count = 0;
+
+    for (size_t seq = 0; seq < sessions->count; seq++) {
+        const struct session *session = sessions->items[seq];
+
+        count += session && session->connected && (!session->is_back || session->returns);
+    }
     return count;
 }
 

@@ -10,15 +10,18 @@
 
 struct txn;
 
+enum { SESSIONS_CROWD = 250 }; /* More workers than this cannot return to a new leader at once. */
+
 struct session {
     uint64_t worker_seq;
-    uint64_t number;  /* Of its registration, as chosen by the worker. */
-    bool is_known;    /* It was read from the tables, and follows their changes. */
-    bool connected;   /* As the tables say. */
-    bool is_back;     /* It has spoken to this leader. */
-    bool returns;     /* It has registered, and not pulled since: it will report all tasks. */
-    bool losing;      /* A LoseWorkers that names it is proposed. */
-    uint64_t members; /* Index of the managers' configuration that it was told. */
+    uint64_t number;   /* Of its registration, as chosen by the worker. */
+    bool is_known;     /* It was read from the tables, and follows their changes. */
+    bool connected;    /* As the tables say. */
+    bool is_back;      /* It has spoken to this leader. */
+    bool is_inherited; /* It was connected when this leader began, and is not seen back yet. */
+    bool returns;      /* It has registered, and not pulled since: it will report all tasks. */
+    bool losing;       /* A LoseWorkers that names it is proposed. */
+    uint64_t members;  /* Index of the managers' configuration that it was told. */
     uint64_t heard_ms;
     char *address, *name;   /* As it registered with this leader; NULL: it has not. */
     char *impairment;       /* As in state.Worker, or as proposed; NULL: unknown. */
@@ -48,6 +51,9 @@ int sessions_begin(struct sessions *sessions, struct txn *txn, uint64_t now_ms);
 
 /* How many workers are connected. */
 size_t sessions_connected(const struct sessions *sessions);
+
+/* How many of those have not come back to this leader yet, with a report of their tasks. */
+size_t sessions_awaited(const struct sessions *sessions);
 
 /* The session of the worker with this id and this number of its registration. *out is NULL if the
  * tables have no such worker, have another number, or do not count it as connected. */

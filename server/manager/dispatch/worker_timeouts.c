@@ -1,5 +1,7 @@
 #include "server/manager/dispatch/worker_timeouts.h"
 
+#include <sys/param.h>
+
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
@@ -12,6 +14,7 @@ enum {
     LOSE_TOGETHER = 10, /* Most workers in one command; fewer if they have LOSE_TASKS tasks. */
     LOSE_TASKS = 250,
     RETURN_MS = 5 * 60 * 1000,
+    STRAGGLE_INTERVALS = 20, /* For so many times worker_lost_ms a crowd may be returning. */
     LOSE_FIRST_MS = 3000, /* Tasks are replaced once all lost workers are declared, or by then. */
 };
 
@@ -86,9 +89,31 @@ static int fall_silent(struct core *core, struct session *session, struct silent
     return 0;
 }
 
+/* By its turn (assignments.c) a worker is back within two thirds of the interval. One that comes
+ * later shows that the crowd is held up, and that silence says nothing yet. */
+static void note_stragglers(struct core *core)
+{
+    uint64_t led_ms = core->now_ms - core->worker_timeouts.began_ms;
+    uint64_t interval_ms = core->config.worker_lost_ms;
+    bool is_late = core->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms &&
+                   led_ms < STRAGGLE_INTERVALS * interval_ms;
+
+    for (size_t seq = 0; seq < core->sessions.count; seq++) {
+        struct session *session = core->sessions.items[seq];
+
+        if (!session || !session->is_inherited)
+            continue;
+        if (session->is_back && is_late)
+            core->worker_timeouts.straggled_ms = core->now_ms;
+        session->is_inherited = session->connected && !session->is_back;
+    }
+}
+
 static bool is_lost(const struct core *core, const struct session *session)
 {
-    if (session->losing || core->now_ms < session->heard_ms + core->config.worker_lost_ms)
+    uint64_t silent_since_ms = MAX(session->heard_ms, core->worker_timeouts.straggled_ms);
+
+    if (session->losing || core->now_ms < silent_since_ms + core->config.worker_lost_ms)
         return false;
     return session->is_back || core->now_ms >= core->worker_timeouts.return_until_ms;
 }
@@ -153,6 +178,8 @@ int worker_timeouts_check(struct core *core)
     core->worker_timeouts.checked_ms = core->now_ms;
     core->worker_timeouts.more = false;
     core->connected = sessions_connected(&core->sessions);
+    core->awaited = sessions_awaited(&core->sessions);
+    note_stragglers(core);
     for (size_t seq = 0; seq < core->sessions.count && r == 0; seq++) {
         struct session *session = core->sessions.items[seq];
 
@@ -169,7 +196,8 @@ int worker_timeouts_check(struct core *core)
 
 void worker_timeouts_begin(struct core *core)
 {
-    core->worker_timeouts.checked_ms = core->now_ms;
+    core->worker_timeouts.began_ms = core->worker_timeouts.checked_ms = core->now_ms;
+    core->worker_timeouts.straggled_ms = 0;
     core->worker_timeouts.more = false;
 }
 

@@ -3,7 +3,8 @@
  * lost, by a command; when a zone is lost, its workers are given up as fast as that can be applied.
  *
  * Silence is counted anew when this manager begins to lead, and when it was itself asleep: a fault
- * in the control plane must never cost a healthy task. A manager that went on alone, from a backup
+ * in the control plane must never cost a healthy task. So it is, too, while hundreds of workers
+ * are still finding their way to a new leader. A manager that went on alone, from a backup
  * or after the majority was lost, waits for minutes: workers must find it first. It tells its
  * followers, and one that leads next goes on waiting.
  */

@@ -84,6 +84,7 @@ enum MHD_Result answer_status(struct exchange *exchange)
     add_number(&body, "level", status.level);
     add_number(&body, "last_index", status.last_index);
     add_number(&body, "commit_index", status.commit_index);
+    add_number(&body, "workers_awaited", status.workers_awaited);
     add_number(&body, "certificate_ends", (uint64_t)status.certificate_ends_s);
     buffer_append_format(&body, "\"applied_index\":%" PRIu64 "}\n", status.applied_index);
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
