@@ -44,18 +44,19 @@ struct worker {
     struct worker_core *core;
     struct remote_listener *asked;
     struct meter *meter;
-    struct log_shipper *shipper;
-    struct oci_choice *choice; /* NULL: tasks are plain processes. */
-    struct metadata *metadata; /* NULL: not served. */
-    struct balancer *balancer; /* NULL: this is no node of load balancers. */
-    struct name_agent *names;  /* NULL: tasks have no networks of their own. */
-    struct routes *routes;     /* Until the map has taken it. */
+    struct log_shipper *shipper; /* NULL: nothing here writes logs, or the power is cut. */
+    struct oci_choice *choice;   /* NULL: tasks are plain processes. */
+    struct metadata *metadata;   /* NULL: not served. */
+    struct balancer *balancer;   /* NULL: this is no node of load balancers. */
+    struct name_agent *names;    /* NULL: tasks have no networks of their own. */
+    struct routes *routes;       /* Until the map has taken it. */
     struct map_watch *map;
     struct impairer *impairer; /* NULL: it takes no faults. */
     bool is_off;               /* An experiment has cut its power: the core gets no turns. */
     bool balances;             /* These three are kept to open the balancer again. */
     bool hides;
     bool has_containers;
+    bool has_logs;
     char *dir;
     uv_prepare_t turn; /* Runs after the loop's callbacks, before it waits. */
     uv_timer_t deadline;
@@ -407,6 +408,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
         .link = worker->link,
         .identity = worker_core_identity(worker->core),
         .dir = worker->dir,
+        .has_readers = filter.runs_containers || filter.balances,
         .keepers =
             {
                 filter_keeper_open(&filter),
@@ -427,7 +429,8 @@ static void open_shipper(struct worker *worker, uv_loop_t *loop)
                                                .dir = worker->dir,
                                                .identity = worker_core_identity(worker->core)};
 
-    worker->shipper = log_shipper_new(loop, &shipper);
+    if (worker->has_logs)
+        worker->shipper = log_shipper_new(loop, &shipper);
 }
 
 /* The session is told of its lost connection only afterwards, or it would look for another. */
@@ -479,6 +482,7 @@ static void open_beside(struct worker *worker, uv_loop_t *loop, const struct wor
                                                            .identity = identity,
                                                            .looked = looked,
                                                            .context = worker});
+    worker->has_logs = config->open_runtime != runtime_hollow_open || config->balances;
     open_shipper(worker, loop);
     if (worker->metadata)
         metadata_use(worker->metadata, worker->link, worker_core_managers(worker->core), identity);

@@ -240,6 +240,21 @@ bool log_gather_next(struct log_gather *gather, uint64_t now_ms, struct buffer *
     return gather->is_awaited || was_awaited;
 }
 
+static void note_task(void *has_task, const char *task_id)
+{
+    (void)task_id;
+    *(bool *)has_task = true;
+}
+
+bool log_gather_is_idle(const struct log_gather *gather)
+{
+    bool has_task = gather->count > 0 || gather->is_awaited;
+
+    if (!has_task)
+        shipping_each(gather->dir, note_task, &has_task);
+    return !has_task;
+}
+
 void log_gather_none(struct buffer *out)
 {
     const Worker__Lines none = WORKER__LINES__INIT;

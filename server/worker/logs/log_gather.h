@@ -24,6 +24,9 @@ void log_gather_free(struct log_gather *gather);    /* NULL is fine. */
  */
 bool log_gather_next(struct log_gather *gather, uint64_t now_ms, struct buffer *out);
 
+/* Whether log_gather_next() would find no task, and nothing to send. Reads no log file. */
+bool log_gather_is_idle(const struct log_gather *gather);
+
 /* Append such a call. */
 void log_gather_none(struct buffer *out);
 

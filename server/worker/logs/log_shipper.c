@@ -121,6 +121,10 @@ static void look(uv_timer_t *timer)
         send_on(shipper);
         return;
     }
+    if (log_gather_is_idle(shipper->gather)) { /* Waking a thread would cost more than this. */
+        look_after(shipper, LOOK_MS);
+        return;
+    }
     shipper->is_gathering = true;
     shipper->looked_ms = uv_now(shipper->loop);
     must_succeed(uv_queue_work(shipper->loop, &shipper->work, gather, gathered));

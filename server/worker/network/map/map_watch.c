@@ -132,7 +132,7 @@ static void run_round(uv_work_t *work)
         .is_unserved = watch->is_unserved,
     };
 
-    if (watch->map && !watch->is_saved)
+    if (watch->map && !watch->is_saved && watch->config.has_readers)
         save(watch);
     if (round.own)
         tell_missing_group(watch, round.own);
@@ -311,6 +311,7 @@ struct map_watch *map_watch_open(uv_loop_t *loop, const struct map_watch_config 
     watch->dir = mem_string(config->dir);
     watch->worker_id = mem_string(config->identity->worker_id);
     watch->map = map_saved(config->dir);
+    watch->config.has_readers |= watch->map != NULL;
     watch->is_saved = true;
     watch->host = (Network__Host *)message_new(&network__host__descriptor);
     watch->pause_ms = AGAIN_FIRST_MS;

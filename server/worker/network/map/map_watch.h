@@ -51,7 +51,8 @@ struct map_keeper {
 struct map_watch_config {
     struct manager_link *link; /* Borrowed until map_watch_close(), as the next. */
     const Worker__RegisterRequest *identity;
-    const char *dir;                        /* The worker's. Copied. */
+    const char *dir;  /* The worker's. Copied. */
+    bool has_readers; /* Of the file. Without them it is kept up only if it is there already. */
     struct map_keeper keepers[MAP_KEEPERS]; /* Those without keep() are left out. */
 };
 
