@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "proto/base/err.h"
@@ -19,7 +20,6 @@
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
 #include "server/lab/orders.h"
-#include "server/lab/ready.h"
 #include "server/lab/spares.h"
 
 enum {
@@ -228,11 +228,26 @@ static void make_supervisor(struct daemon *daemon)
     daemon->supervisor = supervisor_new(&daemon->loop, &options);
 }
 
+/* ready_wait() finds a worker dead that could not be started. */
+void daemon_admit_workers(struct daemon *daemon, size_t count)
+{
+    for (; daemon->admitted < MIN(count, daemon->layout->options.workers); daemon->admitted++) {
+        size_t node = daemon->layout->manager_count + daemon->admitted;
+        int r = 0;
+
+        if (supervisor_pid(daemon->supervisor, node) == 0 && faults_has_power(daemon->faults, node))
+            r = supervisor_start(daemon->supervisor, node);
+        if (r < 0)
+            free(failure(daemon->layout->nodes[node].name, r));
+    }
+}
+
 static char *start_nodes(struct daemon *daemon)
 {
+    daemon->admitted = LAYOUT_CROWD;
     for (size_t i = 0; i < daemon->layout->node_count; i++) {
-        bool is_later = i >= daemon->layout->manager_count + READY_FIRST_WORKERS &&
-                        !daemon->layout->nodes[i].spare;
+        bool is_later =
+            i >= daemon->layout->manager_count + LAYOUT_CROWD && !daemon->layout->nodes[i].spare;
         int r =
             is_later || spare_is_unused(daemon, i) ? 0 : supervisor_start(daemon->supervisor, i);
 

@@ -1,6 +1,6 @@
 /*
- * The lab's daemon: a process with one loop that runs the network, the endpoint, the nodes'
- * supervisor and the control socket.
+ * The lab's daemon: a process with a loop that runs the endpoint, the nodes' supervisor and the
+ * control socket, beside the fabric's thread.
  *
  * `cais lab up` starts it as `cais lab daemon`, detached, with its output in DIR/lab.log. It ends
  * by a command or SIGTERM, and ends everything that it has started, including the workers' tasks.
@@ -49,6 +49,7 @@ struct daemon {
     struct fabric *fabric;
     struct front *front;
     struct supervisor *supervisor;
+    size_t admitted; /* So many workers have had their first start. */
     struct hardware *hardware;
     struct throttle *throttle; /* NULL: no processor time is stolen. */
     struct control *control;
@@ -62,6 +63,10 @@ struct daemon {
  * one line of JSON to ready_fd, {"ok":true} or {"ok":false,"error":...}, and closes it. Returns the
  * exit code. */
 int daemon_run(const char *dir, int ready_fd);
+
+/* Start more workers for the first time, so that `count` have been. The daemon itself starts only
+ * LAYOUT_CROWD: a thousand that call in vain would leave the managers no processor. */
+void daemon_admit_workers(struct daemon *daemon, size_t count);
 
 /* Shut down: faults first, then nodes, tasks and the daemon. The call, if any, is answered at the
  * end. */

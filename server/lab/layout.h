@@ -27,7 +27,8 @@
 enum {
     LAYOUT_ZONES_MAX = 9,          /* Letters a to i. */
     LAYOUT_ZONE_WORKERS_MAX = 250, /* The last octet of an address. */
-    LAYOUT_PORTS = 3,              /* API, worker RPC, peers. */
+    LAYOUT_CROWD = 100,      /* More workers than this can take all processors from the managers. */
+    LAYOUT_PORTS = 3,        /* API, worker RPC, peers. */
     LAYOUT_PANEL_BEHIND = 1, /* The panel (panel/panel.h) is at the port after the endpoint's. */
     LAYOUT_NAME_SIZE = 16,
     LAYOUT_ZONE_SIZE = 48,

@@ -565,6 +565,11 @@ void orders_take(struct daemon *daemon, struct control_call *call, const json_t 
         control_answer(call, json_pack("{s:b, s:o}", "ok", 1, "status", status_of(daemon)));
         return;
     }
+    if (!daemon->down && is_verb(question, "admit")) {
+        daemon_admit_workers(daemon, (size_t)reply_number(question, "count"));
+        control_answer(call, json_pack("{s:b}", "ok", 1));
+        return;
+    }
     if (!daemon->down && is_verb(question, "faultLog")) {
         control_answer(call,
                        json_pack("{s:b, s:o}", "ok", 1, "faultLog", fault_log_describe(daemon)));

@@ -7,7 +7,7 @@
  * `inject` has a statement of faults/fault.h as its one argument, and may have "seed" and "old";
  * its answer may have "chosen" (faults/ledger.h). `withdraw` ends the faults that begin with its
  * words, or the one that "number" names. `faultLog` is answered with a member of that name
- * (faults/fault_log.h).
+ * (faults/fault_log.h). `admit` has the "count" of daemon_admit_workers().
  */
 #pragma once
 

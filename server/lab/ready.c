@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,7 +25,9 @@
 enum {
     STEP_MS = 50,
     ASK_MS = 5000,
-    JOINING_MAX = 32, /* Of the workers beyond READY_FIRST_WORKERS. */
+    JOINING_MAX = 32, /* Of the workers beyond LAYOUT_CROWD. */
+    RESTS = 8,        /* Times the length of a look. */
+    REST_MAX_MS = 3000,
     DOWN_MS = 30 * 1000,
     ENDED_MS = 5000,
     LINE_SIZE = 512,
@@ -68,6 +71,11 @@ bool ready_pause(void)
 
     nanosleep(&step, NULL);
     return ready_is_interrupted();
+}
+
+unsigned ready_rest_ms(const struct layout *layout, int64_t took_ms)
+{
+    return layout->options.workers > LAYOUT_CROWD ? (unsigned)MIN(RESTS * took_ms, REST_MAX_MS) : 0;
 }
 
 static int64_t now_ms(void)
@@ -335,19 +343,29 @@ static void look(const char *dir, const struct layout *layout, struct progress *
     json_decref(status);
 }
 
-/* The next look finds a worker dead that could not be started. */
 static void start_more(const char *dir, const struct layout *layout, struct progress *progress)
 {
-    while (progress->started < layout->options.workers &&
-           progress->started < progress->active + JOINING_MAX) {
-        const char *name = layout->nodes[layout->manager_count + progress->started++].name;
-        json_t *question = json_pack("{s:s, s:[s]}", "verb", "start", "args", name);
-        json_t *answer = NULL;
+    size_t count = MIN(layout->options.workers, progress->active + JOINING_MAX);
+    json_t *question, *answer = NULL;
 
-        (void)control_ask(dir, question, ASK_MS, &answer);
-        json_decref(question);
-        json_decref(answer);
-    }
+    if (count <= progress->started)
+        return;
+    question = json_pack("{s:s, s:I}", "verb", "admit", "count", (json_int_t)count);
+    if (control_ask(dir, question, READY_BOUND_MS, &answer) == 0)
+        progress->started = count;
+    json_decref(question);
+    json_decref(answer);
+}
+
+/* Returns ready_is_interrupted(). */
+static bool rest_until(int64_t until_ms)
+{
+    bool is_interrupted;
+
+    do
+        is_interrupted = ready_pause();
+    while (!is_interrupted && now_ms() < until_ms);
+    return is_interrupted;
 }
 
 char *ready_wait(const char *dir, const struct layout *layout)
@@ -355,11 +373,13 @@ char *ready_wait(const char *dir, const struct layout *layout)
     int64_t deadline = now_ms() + READY_BOUND_MS;
     size_t workers = layout->options.workers;
     size_t most_active = 0;
-    struct progress progress = {.started =
-                                    workers < READY_FIRST_WORKERS ? workers : READY_FIRST_WORKERS};
+    struct progress progress = {.started = MIN(workers, LAYOUT_CROWD)};
 
     while (!progress.failed) {
+        int64_t began_ms = now_ms(), took_ms;
+
         look(dir, layout, &progress);
+        took_ms = now_ms() - began_ms;
         if (progress.failed || (is_whole(layout, &progress) && progress.active >= workers))
             break;
         start_more(dir, layout, &progress);
@@ -367,7 +387,7 @@ char *ready_wait(const char *dir, const struct layout *layout)
             most_active = progress.active;
             deadline = now_ms() + READY_BOUND_MS;
         }
-        if (ready_pause())
+        if (rest_until(now_ms() + ready_rest_ms(layout, took_ms)))
             progress.failed = mem_string("interrupted");
         else if (now_ms() >= deadline && !progress.leads)
             progress.failed = mem_format("no leader after %d s", READY_BOUND_MS / 1000);

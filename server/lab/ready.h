@@ -7,13 +7,7 @@
 
 #include "server/lab/layout.h"
 
-enum {
-    READY_BOUND_MS = 60 * 1000, /* For a leader, and for each further worker. */
-
-    /* The daemon starts so many workers, and ready_wait() the rest as these join. The daemon relays
-     * nothing while it starts them, and a thousand that call in vain leave it no processor. */
-    READY_FIRST_WORKERS = 100,
-};
+enum { READY_BOUND_MS = 60 * 1000 }; /* For a leader, and for each further worker. */
 
 /* Block SIGINT, SIGTERM and SIGHUP, which ready_wait() and ready_pause() then report, so that the
  * command can undo what it has started. */
@@ -25,13 +19,18 @@ bool ready_is_interrupted(void);
 /* Sleep for a twentieth of a second. Returns ready_is_interrupted(). */
 bool ready_pause(void);
 
+/* How long to rest after a look at the lab that took so long; 0 unless it has a crowd of workers.
+ * Looks at that keep the daemon and the leader busy, and the workers yield to both. */
+unsigned ready_rest_ms(const struct layout *layout, int64_t took_ms);
+
 /* Start `cais lab daemon` for the directory, detached from the terminal; it inherits the lock.
  * Gives *out_problem: what the daemon reports as its error, or NULL if it runs. -errno: it could
  * not be started. */
 int ready_start_daemon(const char *dir, int lock_fd, char **out_problem);
 
 /* Wait until there is a leader, all managers have joined, enough of them vote, and every worker is
- * ACTIVE and connected. Returns NULL, or gives a sentence that says what went wrong. */
+ * ACTIVE and connected; those beyond LAYOUT_CROWD are started as the others join. Returns NULL, or
+ * gives a sentence that says what went wrong. */
 char *ready_wait(const char *dir, const struct layout *layout);
 
 /* Take down the lab in this directory, if one runs, and wait until its daemon has ended. */

@@ -104,6 +104,10 @@ json_t *status_of(const struct daemon *daemon)
                        (json_int_t)front_term(daemon->front), "managers", managers, "workers",
                        workers, "faults", faults);
     must(status);
+    if (leader != FRONT_NONE)
+        json_object_set_new(
+            status, "workers_awaited",
+            json_integer((json_int_t)front_health(daemon->front, (size_t)leader)->workers_awaited));
     free(endpoint);
     return status;
 }

@@ -5,12 +5,13 @@
  *      "managers": [{"name", "zone", "pid", "state", "api": "127.1.1.1:4510", "role",
  *                    "member"}],
  *      "workers": [{"name", "zone", "pid", "state", "tasks"}],
- *      "faults": [{"kind", "a", "b", "one_way"}, ...]}
+ *      "faults": [{"kind", "a", "b", "one_way"}, ...], "workers_awaited": 0}
  *
  * state is running, stopped or dead; pid is null for a dead one; role is leader, follower,
  * candidate, or unknown while the manager does not answer; member is voter, standby, none (it has
  * not joined yet) or unknown; tasks is the count of running ones. Spare workers are there while
- * a pool has them, and have its name as "pool".
+ * a pool has them, and have its name as "pool". workers_awaited, if there is a leader, counts the
+ * workers that it takes for connected, but has not heard from yet.
  */
 #pragma once
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,6 +134,16 @@ static int spawn(struct child *child, char **argv, int log_fd)
     return err_new(r);
 }
 
+/* Each election makes all workers connect anew. If that took the processors from the managers, the
+ * next election would follow, and so on for ever. */
+static void yield_to_managers(const struct child *child)
+{
+    const struct layout *layout = child->supervisor->options.layout;
+
+    if (!layout->nodes[child->node].manager && layout->options.workers > LAYOUT_CROWD)
+        sched_setscheduler(child->process.pid, SCHED_IDLE, &(struct sched_param){0});
+}
+
 static int start_in(struct supervisor *supervisor, size_t node, const char *dir)
 {
     const struct supervisor_options *options = &supervisor->options;
@@ -159,6 +170,7 @@ static int start_in(struct supervisor *supervisor, size_t node, const char *dir)
         uv_close((uv_handle_t *)&child->process, child_closed);
         return err_up(r);
     }
+    yield_to_managers(child);
     supervisor->children[node] = child;
     supervisor->failed_ms[node] = 0;
     return 0;

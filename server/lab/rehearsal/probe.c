@@ -82,6 +82,7 @@ bool probe_read(const char *body, size_t len, struct health *out)
             .ready = json_is_true(json_object_get(json, "ready")),
             .leader = (uint64_t)json_integer_value(leader),
             .term = (uint64_t)json_integer_value(term),
+            .workers_awaited = (size_t)json_integer_value(json_object_get(json, "workers_awaited")),
         };
         snprintf(out->role, sizeof out->role, "%s", role);
         if (member && strlen(member) < sizeof out->member)

@@ -23,7 +23,8 @@ struct health {
     bool ready;      /* It leads and can serve. */
     uint64_t leader; /* The id of the leader that it knows; 0: none. */
     uint64_t term;
-    char role[PROBE_ROLE_SIZE];   /* leader, follower or candidate. */
+    size_t workers_awaited;     /* They count as connected, but have not reached this leader yet. */
+    char role[PROBE_ROLE_SIZE]; /* leader, follower or candidate. */
     char member[PROBE_ROLE_SIZE]; /* voter, standby or none; "" if it does not say. */
 };
 

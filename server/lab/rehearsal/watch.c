@@ -2,12 +2,14 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <uv.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
+#include "server/lab/ready.h"
 #include "server/lab/rehearsal/timeline.h"
 
 enum {
@@ -148,10 +150,14 @@ static void note_lab(struct watch *watch)
 static void watch_lab(void *context)
 {
     struct watch *watch = context;
+    unsigned rest_ms;
 
-    do
+    do {
+        int64_t from_ms = account_now_ms();
+
         note_lab(watch);
-    while (!rest(watch, EVERY_MS));
+        rest_ms = ready_rest_ms(watch->scenario->layout, account_now_ms() - from_ms);
+    } while (!rest(watch, MAX(rest_ms, EVERY_MS)));
     note_lab(watch);
 }
 
@@ -174,7 +180,8 @@ static unsigned note_service(struct watch *watch, size_t service)
         seen->looks = mem_resize(seen->looks, seen->count + 1, sizeof look);
         seen->looks[seen->count++] = look;
     }
-    return look.at_ms - from_ms > rest_ms ? look.at_ms - from_ms : rest_ms;
+    rest_ms = MAX(rest_ms, look.at_ms - from_ms);
+    return MAX(rest_ms, ready_rest_ms(watch->scenario->layout, look.at_ms - from_ms));
 }
 
 static void watch_service(void *context)

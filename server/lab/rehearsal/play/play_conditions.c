@@ -3,6 +3,7 @@
  * found.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "proto/base/mem.h"
 #include "server/cli/client.h"
@@ -10,6 +11,7 @@
 #include "server/lab/load/history.h"
 #include "server/lab/load/sample.h"
 #include "server/lab/load/writes.h"
+#include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
 
 enum { TASK_MS = 2000, KEYS_MS = 10 * 1000, NAMES_MS = 500, NAMES_MOST = 100 };
@@ -78,11 +80,13 @@ static bool are_connected(struct rehearsal *rehearsal, struct buffer *out)
     const char *leader = reply_text(status, "leader");
     size_t connected = leader ? count_connected(rehearsal, leader) : 0, running = 0, i;
     size_t all = json_array_size(workers);
+    size_t awaited = (size_t)reply_number(status, "workers_awaited");
 
     json_array_foreach(workers, i, worker)
     {
         running += is_text(worker, "state", "running");
     }
+    connected -= awaited < connected ? awaited : connected;
     connected = connected < running ? connected : running;
     if (leader)
         buffer_append_format(out, "%zu of %zu are connected", connected, all);
@@ -427,17 +431,29 @@ static char *absence_of(const struct rehearsal *rehearsal, const struct scenario
                      : NULL;
 }
 
+/* Returns whether to look again. */
+static bool rest_after_look(struct rehearsal *rehearsal, int64_t from_ms, int64_t until_ms)
+{
+    int64_t now_ms = account_now_ms();
+    int64_t rest_ms = 1 + ready_rest_ms(rehearsal->scenario->layout, now_ms - from_ms);
+
+    return now_ms < until_ms && play_rest(rehearsal, (unsigned)MIN(rest_ms, until_ms - now_ms));
+}
+
 void play_expect(struct rehearsal *rehearsal, const struct scenario_step *step)
 {
-    int64_t until = account_now_ms() + (step->condition == SCENARIO_KEPT ? 0 : step->ms);
+    int64_t from_ms = account_now_ms();
+    int64_t until = from_ms + (step->condition == SCENARIO_KEPT ? 0 : step->ms);
     scope(buffer_fini) struct buffer found = {0};
     bool is_so = holds(rehearsal, step, &found);
     scope(text_free) char *absence = is_so ? NULL : absence_of(rehearsal, step);
 
     if (absence) /* It waits all the same, since somebody else may make the service. */
         play_say(rehearsal, "%s", absence);
-    while (!is_so && account_now_ms() < until && play_rest(rehearsal, 1))
+    while (!is_so && rest_after_look(rehearsal, from_ms, until)) {
+        from_ms = account_now_ms();
         is_so = holds(rehearsal, step, &found);
+    }
     if (!is_so)
         append_trouble(rehearsal, step, &found);
     if (rehearsal->interrupted) /* Requests that were under way are not counted. */
