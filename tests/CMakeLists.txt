@@ -73,6 +73,7 @@ if(CHECK_FOUND AND NOT CAIS_FUZZ)
     target_link_options(test_blackout PRIVATE -Wl,--wrap=core_status,--wrap=outcomes_submit,--wrap=core_loop_now_ms,--wrap=core_loop_wall_ms)
     target_link_options(test_service_watch PRIVATE -Wl,--wrap=service_describe,--wrap=service_tasks_look,--wrap=service_address,--wrap=survey,--wrap=account_now_ms)
     target_link_options(test_log_store PRIVATE -Wl,--wrap=rename)
+    target_link_options(test_relay_process PRIVATE -Wl,--wrap=traffic_attach)
     # Mistakes are planted in these.
     target_link_options(test_guard PRIVATE -Wl,--wrap=render_describe_clusters,--wrap=render_create_cluster,--wrap=validate_request)
 endif()

@@ -192,6 +192,17 @@ int relay_process_start(const struct layout *layout, const char *dir, struct rel
 
 /* ---- the daemon's side */
 
+/* A relay that was held up carries out all requests when it goes on, and so ends with the lines
+ * that the daemon believes in. */
+static void skip_late_answers(struct relay_process *relay)
+{
+    size_t count;
+
+    while (relay->owed > 0 &&
+           recv(relay->channel, &count, sizeof count, MSG_DONTWAIT) == sizeof count)
+        relay->owed--;
+}
+
 static bool ask(struct relay_process *relay, bool resets, const struct conditions *conditions,
                 size_t *out_count)
 {
@@ -200,11 +211,15 @@ static bool ask(struct relay_process *relay, bool resets, const struct condition
 
     conditions_pack(conditions, &bytes);
     request.size = bytes.len;
-    if (tell(relay->channel, &request, sizeof request) &&
-        tell(relay->channel, bytes.base, bytes.len) &&
-        hear(relay->channel, out_count, sizeof *out_count))
+    skip_late_answers(relay);
+    if (!tell(relay->channel, &request, sizeof request) ||
+        !tell(relay->channel, bytes.base, bytes.len)) {
+        shutdown(relay->channel, SHUT_RDWR); /* Nothing can follow half a request. */
+        return false;
+    }
+    if (relay->owed == 0 && hear(relay->channel, out_count, sizeof *out_count))
         return true;
-    shutdown(relay->channel, SHUT_RDWR); /* A late answer would be taken for the next one. */
+    relay->owed++;
     return false;
 }
 
@@ -264,7 +279,8 @@ static char *changed(void *owner, const struct conditions *conditions)
 
     if (relay->channel < 0 || ask(relay, false, conditions, &count))
         return NULL;
-    return mem_string("the lab's relay does not answer: `cais lab down`, and `cais lab up`");
+    return mem_string(
+        "the lab's relay does not answer; if that lasts: `cais lab down`, and `cais lab up`");
 }
 
 static size_t reset(void *owner, const struct traffic_rule *rule)

@@ -17,6 +17,7 @@ struct relay_process {
     const struct layout *layout;
     const struct roster *roster;
     int channel; /* -1: the lab has no relay. */
+    size_t owed; /* Answers that it has not given in time. */
 };
 
 /* If the lab has a relay, fork; this returns in the child, and the parent is the relay. Call before

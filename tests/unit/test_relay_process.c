@@ -1,0 +1,75 @@
+/* The daemon's line to the relay of processes. The test answers in the relay's place. */
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "proto/base/mem.h"
+#include "server/lab/relay/relay_process.h"
+#include "tests/unit/cases.h"
+
+static struct traffic_back_end back_end;
+
+__typeof__(traffic_attach) __wrap_traffic_attach;
+
+void __wrap_traffic_attach(struct traffic *traffic, enum traffic_path path,
+                           const struct traffic_back_end *attached)
+{
+    (void)traffic, (void)path;
+    back_end = *attached;
+}
+
+static bool is_told(const struct conditions *conditions)
+{
+    scope(text_free) char *problem = back_end.changed(back_end.owner, conditions);
+
+    return !problem;
+}
+
+static void answer(int fd)
+{
+    ck_assert_int_eq(send(fd, &(size_t){0}, sizeof(size_t), MSG_NOSIGNAL), sizeof(size_t));
+}
+
+/* At the end of its line the relay would heal everything, while the daemon lists the faults. */
+START_TEST(a_relay_that_was_held_up_is_still_told_everything)
+{
+    const struct timeval patience = {.tv_usec = 1000};
+    scope(layout_free) struct layout *layout = NULL;
+    struct layout_options options;
+    struct conditions *conditions;
+    struct relay_process relay;
+    char bytes[4096];
+    ssize_t len;
+    int ends[2];
+
+    layout_options_default(&options);
+    layout = layout_new(&options);
+    conditions = conditions_new(layout, &(struct latencies){0});
+    ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    relay = (struct relay_process){.layout = layout, .channel = ends[0]};
+    relay_process_attach(&relay, NULL, NULL);
+
+    ck_assert(!is_told(conditions));
+    len = recv(ends[1], bytes, sizeof bytes, MSG_DONTWAIT);
+    ck_assert(!is_told(conditions));
+    ck_assert_int_eq(recv(ends[1], bytes, sizeof bytes, MSG_DONTWAIT), len);
+    answer(ends[1]);
+    answer(ends[1]);
+    ck_assert_msg(!is_told(conditions), "a late answer was taken for a new one");
+    answer(ends[1]);
+    answer(ends[1]);
+    ck_assert(is_told(conditions));
+
+    conditions_free(conditions);
+    close(ends[0]);
+    close(ends[1]);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("relay_process");
+
+    tcase_add_test(tc, a_relay_that_was_held_up_is_still_told_everything);
+    return run_cases("lab", tc);
+}
