@@ -1,4 +1,5 @@
 #include <check.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,6 +64,27 @@ START_TEST(what_is_saved_is_loaded)
 }
 END_TEST
 
+START_TEST(processes_of_another_boot_are_forgotten)
+{
+    scope(record_free) struct record *saved = NULL;
+    scope(record_free) struct record *loaded = NULL;
+    struct layout_options options;
+    json_t *json;
+
+    layout_options_default(&options);
+    saved = record_new(&options);
+    saved->daemon = saved->nodes[1] = (struct proc){41, 100};
+    ck_assert_int_eq(record_save(dir, saved), 0);
+    json = json_load_file(path, 0, NULL);
+    ck_assert_int_eq(json_string_set(json_object_get(json, "boot_id"), "another"), 0);
+    ck_assert_int_eq(json_dump_file(json, path, 0), 0);
+    json_decref(json);
+    ck_assert_int_eq(record_load(dir, &loaded), 0);
+    ck_assert_int_eq(loaded->daemon.pid, 0);
+    ck_assert_int_eq(loaded->nodes[1].pid, 0);
+}
+END_TEST
+
 START_TEST(no_file_is_no_lab)
 {
     struct record *record = NULL;
@@ -112,6 +134,7 @@ int main(void)
 
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, what_is_saved_is_loaded);
+    tcase_add_test(tc, processes_of_another_boot_are_forgotten);
     tcase_add_test(tc, no_file_is_no_lab);
     tcase_add_loop_test(tc, a_damaged_file_is_told_from_a_whole_one, 0,
                         sizeof files / sizeof *files);

@@ -11,6 +11,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/worker/session/boot_id.h"
 
 enum { VERSION = 1 };
 
@@ -72,11 +73,13 @@ static json_t *record_json(const struct record *record)
 {
     const struct layout_options *o = &record->options;
     json_t *nodes = json_array();
+    char boot_id[BOOT_ID_BYTES];
 
+    boot_id_read(boot_id);
     for (size_t i = 0; i < first_spare(record); i++)
         json_array_append_new(nodes, proc_json(&record->nodes[i]));
     return json_pack("{s:i, s:{s:b, s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:s, s:s, s:s, s:i, s:s, "
-                     "s:s}, s:o, s:o, s:o}",
+                     "s:s}, s:o, s:o, s:o, s:s}",
                      "version", VERSION, "options", "relay", o->relay, "latencies", o->latencies,
                      "preload_tasks", o->preload_tasks, "managers", (int)o->managers, "zones",
                      (int)o->zones, "workers", (int)o->workers, "fargate_workers",
@@ -84,7 +87,7 @@ static json_t *record_json(const struct record *record)
                      o->capacity_providers, "insecure_registry", o->insecure_registry, "api_host",
                      o->api_host, "api_port", (int)o->api_port, "region", o->region, "account",
                      o->account, "daemon", proc_json(&record->daemon), "nodes", nodes, "spares",
-                     spares_json(record));
+                     spares_json(record), "boot_id", boot_id);
 }
 
 static int write_file(const char *path, const json_t *json)
@@ -203,6 +206,18 @@ static bool read_spares(const json_t *spares, struct record *record)
     return true;
 }
 
+/* After a restart of the machine, a stranger may have the same pid and the same time of start. */
+static void forget_other_boot(const char *recorded, struct record *record)
+{
+    char boot_id[BOOT_ID_BYTES];
+
+    boot_id_read(boot_id);
+    if (!recorded || !*recorded || !*boot_id || strcmp(recorded, boot_id) == 0)
+        return;
+    record->daemon = (struct proc){0};
+    memset(record->nodes, 0, record->node_count * sizeof *record->nodes);
+}
+
 /* Gives; NULL: invalid. */
 static struct record *read_record(const json_t *json)
 {
@@ -222,6 +237,7 @@ static struct record *read_record(const json_t *json)
         if (!read_proc(json_array_get(nodes, i), &record->nodes[i]))
             return NULL;
     }
+    forget_other_boot(json_string_value(json_object_get(json, "boot_id")), record);
     return steal(record);
 }
 
