@@ -322,6 +322,33 @@ START_TEST(faults_have_their_statements_and_spans)
 }
 END_TEST
 
+START_TEST(an_order_to_every_node_is_one_fault)
+{
+    struct layout_options options;
+    json_t *report;
+
+    layout_options_default(&options);
+    scenario_free(steal(scenario));
+    ck_assert_ptr_null(
+        scenario_read("kill every manager\nkill w1\nexpect leader", &options, false, &scenario));
+    tell(2000, ACCOUNT_STEP, 0, "");
+    see_fault("kill", "kill m1", 2000, 3000);
+    see_fault("kill", "kill m2", 2050, 4000);
+    see_fault("kill", "kill m3", 2100, 3500);
+    tell(2100, ACCOUNT_STEP, 1, "");
+    see_fault("kill", "kill w1", 2100, 0);
+    tell(2101, ACCOUNT_STEP, 2, "");
+    tell(5000, ACCOUNT_HELD, 2, "m2 leads");
+    report = report_of(result("a.lab", PLAYING_WHOLE));
+    ck_assert_uint_eq(json_array_size(json_object_get(
+                          json_array_get(json_object_get(report, "scenarios"), 0), "faults")),
+                      2);
+    form_has(report_html, report, "<title>kill every manager, 2.0 s to 4.0 s</title>");
+    form_has(first_text, report, "kill w1 (line 2)");
+    json_decref(report);
+}
+END_TEST
+
 START_TEST(a_service_whose_tasks_hang_has_not_always_answered)
 {
     json_t *report;
@@ -510,6 +537,7 @@ int main(void)
                         ROWS(switched_off));
     tcase_add_test(report, the_wait_for_the_last_requests_that_hang_is_no_recovery);
     tcase_add_test(report, faults_have_their_statements_and_spans);
+    tcase_add_test(report, an_order_to_every_node_is_one_fault);
     tcase_add_test(report, a_service_whose_tasks_hang_has_not_always_answered);
     tcase_add_test(report, load_is_told_and_drawn);
     tcase_add_test(report, requests_that_were_not_counted_are_told);

@@ -2,6 +2,7 @@
  * The faults of a result: the lab's log of them, with each fault's statement and its recovery.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/cli/reply.h"
 #include "server/lab/report/recovery.h"
@@ -51,12 +52,44 @@ static size_t step_of(struct listing *listing, size_t fault, bool *out_is_own)
     return step;
 }
 
-static struct recovery recover(const struct listing *listing, size_t fault)
+/* `kill every worker` gives an order for each, and is one fault. Returns the last of them. */
+static size_t last_order_of(const struct listing *listing, size_t fault, size_t step)
+{
+    const struct scenario *scenario = listing->playing->scenario;
+    const struct scenario_step *own = &scenario->steps[step];
+    json_int_t ended_ms = reply_number(json_array_get(listing->statements, step), "endedMs");
+    size_t last = fault, most = 1;
+
+    if (own->arg_count > 0 && strcmp(own->args[0], "every manager") == 0)
+        most = scenario->layout->manager_count;
+    if (own->arg_count > 0 && strcmp(own->args[0], "every worker") == 0)
+        most = scenario->layout->node_count - scenario->layout->manager_count;
+    while (last + 1 < fault + most &&
+           report_is(json_array_get(listing->entries, last + 1), "verb", own->verb) &&
+           time_of(listing, last + 1, "beganMs") <= ended_ms)
+        last++;
+    return last;
+}
+
+/* Gives when the last of these orders had no effect any more; NULL: one still has. */
+static json_t *end_of(const struct listing *listing, size_t first, size_t last)
+{
+    json_int_t end_ms = 0;
+
+    for (size_t i = first; i <= last; i++) {
+        if (!json_object_get(json_array_get(listing->entries, i), "endedMs"))
+            return NULL;
+        end_ms = MAX(end_ms, time_of(listing, i, "endedMs"));
+    }
+    return json_integer(end_ms);
+}
+
+static struct recovery recover(const struct listing *listing, size_t fault, size_t last)
 {
     json_int_t from_ms = time_of(listing, fault, "beganMs");
     json_int_t until_ms = listing->playing->watched->end_ms;
 
-    for (size_t i = fault + 1; i < json_array_size(listing->entries); i++) {
+    for (size_t i = last + 1; i < json_array_size(listing->entries); i++) {
         json_int_t next_ms = time_of(listing, i, "beganMs");
 
         if (next_ms >= from_ms + RECOVERY_TOGETHER_MS && next_ms < until_ms)
@@ -78,21 +111,22 @@ static json_t *recovery_json(struct recovery recovery)
                      json_sprintf("%s %.1f s", rows[recovery.outcome].words, recovery.ms / 1000.0));
 }
 
-static json_t *fault_json(struct listing *listing, size_t fault)
+/* *out_last: the last entry of the log that is part of it. */
+static json_t *fault_json(struct listing *listing, size_t fault, size_t *out_last)
 {
     const json_t *entry = json_array_get(listing->entries, fault);
     bool is_own;
-    const struct scenario_step *step =
-        &listing->playing->scenario->steps[step_of(listing, fault, &is_own)];
+    size_t index = step_of(listing, fault, &is_own);
+    const struct scenario_step *step = &listing->playing->scenario->steps[index];
     const char *text =
         is_own || !reply_text(entry, "text") ? step->text : reply_text(entry, "text");
+    size_t last = is_own ? last_order_of(listing, fault, index) : fault;
 
-    return json_pack(
-        "{s:i, s:o, s:o, s:I, s:o?, s:o}", "line", (int)step->line, "text", reply_string(text),
-        "name", result_name(listing->counts, text), "beganMs", time_of(listing, fault, "beganMs"),
-        "endedMs",
-        json_object_get(entry, "endedMs") ? json_integer(time_of(listing, fault, "endedMs")) : NULL,
-        "recovery", recovery_json(recover(listing, fault)));
+    *out_last = last;
+    return json_pack("{s:i, s:o, s:o, s:I, s:o?, s:o}", "line", (int)step->line, "text",
+                     reply_string(text), "name", result_name(listing->counts, text), "beganMs",
+                     time_of(listing, fault, "beganMs"), "endedMs", end_of(listing, fault, last),
+                     "recovery", recovery_json(recover(listing, fault, last)));
 }
 
 /* What the list lacks; NULL: nothing. */
@@ -123,7 +157,7 @@ void result_add_faults(const struct playing *playing, json_t *result)
         json_int_t at_ms = time_of(&listing, i, "beganMs");
 
         if (at_ms >= 0 && at_ms < playing->watched->end_ms)
-            json_array_append_new(faults, fault_json(&listing, i));
+            json_array_append_new(faults, fault_json(&listing, i, &i));
     }
     if (gap_of(&listing))
         json_array_append_new(json_object_get(result, "notes"), json_string(gap_of(&listing)));
