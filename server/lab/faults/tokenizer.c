@@ -73,11 +73,15 @@ unsigned words_time(struct words *words, unsigned most)
     } units[] = {{"ms", 1}, {"s", 1000}, {"min", 60 * 1000}};
     const char *text = words_next(words, "a time, such as 300ms or 20s");
     char *end;
-    unsigned long value = strtoul(text, &end, 10);
+    double value = strtod(text, &end);
+    bool is_decimal = isdigit((unsigned char)*text) && end == text + strspn(text, "0123456789.");
 
-    for (size_t i = 0; isdigit((unsigned char)*text) && i < sizeof units / sizeof *units; i++)
-        if (strcmp(end, units[i].unit) == 0 && value <= most / units[i].ms)
-            return (unsigned)value * units[i].ms;
+    for (size_t i = 0; is_decimal && i < sizeof units / sizeof *units; i++) {
+        double us = value * units[i].ms * 1000 + 0.5;
+
+        if (strcmp(end, units[i].unit) == 0 && us < most * 1000.0 + 1 && (uint64_t)us % 1000 == 0)
+            return (unsigned)((uint64_t)us / 1000);
+    }
     if (*text)
         words_refuse(words, "%s: expected a time, such as 300ms or 20s, at most %us", text,
                      most / 1000);
