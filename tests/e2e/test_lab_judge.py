@@ -215,6 +215,17 @@ def test_a_leader_that_is_stopped_does_not_lead(tmp_path):
         """)
 
 
+def test_a_worker_is_not_connected_before_the_new_leader_has_heard_from_it(tmp_path):
+    play(tmp_path, """
+        managers 1; workers 2; runtime hollow
+        cut w1 m1; kill m1; start m1
+        wait until new leader
+        expect every worker connected            # no
+        heal
+        wait until every worker connected
+        """)
+
+
 def test_the_seed_chooses_the_chaos(tmp_path):
     text = "managers 1; runtime hollow\nchaos 4 faults in 400ms of stop\n"
     drawn = [re.findall(r"fault \d of 4: (.*)", play(tmp_path, text, "--seed", seed)) for seed in (1, 1, 2)]
