@@ -435,7 +435,7 @@ static const struct {
     {ALL_BUT("ec2:DescribeInstances"), SUBNET, 0, "ec2:DescribeInstances"},
 };
 
-START_TEST(a_target_finds_only_what_the_role_may_describe)
+START_TEST(a_target_finds_what_the_role_may_describe)
 {
     for (int i = 0; i < 2 * ROWS(views); i++) {
         const int row = i / 2;
@@ -462,10 +462,36 @@ START_TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
     id = start_from(template, PREVIEW);
     fis_pass(0);
     ck_assert_state(id, NULL, "completed", "");
-    allow_only(ALL_BUT("ecs:DescribeTasks"));
+    allow_only(ALLOW("`ecs:ListTasks`", ""));
     id = start_from(template, "");
     fis_pass(0);
     ck_assert_state(id, "stop", "skipped", "ecs:DescribeTasks");
+}
+END_TEST
+
+static const struct {
+    const char *statements, *members;
+    size_t count;
+} actors[] = {
+    {ALLOW("`ecs:StopTask`", ""), TASKS("") ",'actions':{" STOP("") "}", 3},
+    {ALLOW("`ecs:StopTask`", IF_TAGGED), TASKS("") ",'actions':{" STOP("") "}", 1},
+    {ALLOW("`ecs:StopTask`", ""), TASKS("") ",'actions':{" PAUSE "}", 0},
+    {ALLOW("`ecs:UpdateContainerInstancesState`", ""), CLUSTER ",'actions':{" DRAIN("50") "}", 1},
+    {ALLOW("`ec2:StopInstances`", ""), IN_ZONES("'us-east-1a'") "," CUT_LATER, 2},
+    {ALLOW("`ec2:RebootInstances`", ""), IN_ZONES("'us-east-1a'") "," CUT_LATER, 0},
+};
+
+/* In AWS a role of the service itself finds targets, so users' roles often have no more. */
+START_TEST(a_target_finds_what_the_role_may_act_on)
+{
+    struct fis_id id = make_template(actors[_i].members);
+
+    allow_only(actors[_i].statements);
+    id = start_from(id, PREVIEW);
+    fis_pass(0);
+    ck_assert_uint_eq(
+        count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets"),
+        actors[_i].count);
 }
 END_TEST
 
@@ -629,8 +655,9 @@ int main(void)
     tcase_add_test(tc, an_alarm_stops_an_experiment_however_short_it_is);
     tcase_add_test(tc, no_action_starts_long_after_its_time);
     tcase_add_test(tc, the_safety_lever_stops_all_and_lets_none_start);
-    tcase_add_test(tc, a_target_finds_only_what_the_role_may_describe);
+    tcase_add_test(tc, a_target_finds_what_the_role_may_describe);
     tcase_add_test(tc, a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see);
+    tcase_add_loop_test(tc, a_target_finds_what_the_role_may_act_on, 0, ROWS(actors));
     tcase_add_test(tc, an_experiment_does_only_what_its_role_allows);
     tcase_add_test(tc, experiments_together_hit_no_more_than_their_share);
     tcase_add_test(tc, two_that_start_together_do_not_stop_all_tasks);

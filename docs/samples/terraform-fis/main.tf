@@ -42,7 +42,7 @@ resource "aws_iam_role_policy" "experiments" {
   role = aws_iam_role.experiments.name
   policy = jsonencode({
     Version   = "2012-10-17"
-    Statement = [{ Effect = "Allow", Action = ["ecs:DescribeTasks", "ecs:StopTask", "logs:CreateLogDelivery"], Resource = "*" }]
+    Statement = [{ Effect = "Allow", Action = ["ecs:StopTask", "logs:CreateLogDelivery"], Resource = "*" }]
   })
 }
 

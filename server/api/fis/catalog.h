@@ -28,7 +28,7 @@ struct resource_type {
     const char *service, *resource;       /* Its ARNs: arn:aws:SERVICE:REGION:ACCOUNT:RESOURCE... */
     const char *paths[FILTER_PATHS + 1];  /* Of filters, until NULL. */
     const struct parameter *parameters;   /* Until one without a name; NULL: none. */
-    const char *seen_by[PERMISSIONS + 1]; /* What the role needs for a target to find one. */
+    const char *seen_by[PERMISSIONS + 1]; /* What a role needs to describe one. */
 };
 
 enum effect_kind {

@@ -144,8 +144,7 @@ static int resolve(struct planning *planning, const Fis__NamedTarget *target,
     int r = candidates_find(planning->txn, planning->settings, target->value, out);
 
     if (r == 0)
-        r = sight_narrow(planning->txn, planning->settings, planning->experiment->role_arn,
-                         resource_type_named(target->value->resource_type), out);
+        r = sight_narrow(planning->txn, planning->settings, planning->experiment, target, out);
     if (r < 0)
         return err_up(r);
     found = out->count;

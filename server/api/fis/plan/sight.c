@@ -4,14 +4,38 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
+#include "server/api/fis/names.h"
 #include "server/api/iam/service_role.h"
 
-/* EC2's calls that describe take no resource. */
-static int need_to_see(struct access *access, const char *permission, const char *arn)
+struct viewer {
+    struct txn *txn;
+    const State__Settings *settings;
+    struct principal *role;
+    const struct resource_type *type;
+};
+
+int sight_put_worker_tags(struct access *access, struct access_need *need, uint64_t worker_seq)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    int r = table_worker(access->txn, worker_seq, &worker);
+
+    for (size_t i = 0; r == 0 && i < worker->n_tags; i++) {
+        const char *value = access_text(access, "%s", text_or(worker->tags[i]->value, ""));
+
+        access_key(access, need, access_text(access, "aws:ResourceTag/%s", worker->tags[i]->key),
+                   value);
+        access_key(access, need, access_text(access, "ec2:ResourceTag/%s", worker->tags[i]->key),
+                   value);
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* An ARN of another service than ECS gets no keys. */
+static int need_on(struct access *access, const char *permission, const char *arn)
 {
     const char *in_ecs = arn_behind(arn, "ecs");
     const char *cluster = in_ecs ? strchr(in_ecs, '/') : NULL;
-    struct access_need *need = access_action(access, permission, cluster ? arn : "*");
+    struct access_need *need = access_action(access, permission, arn);
 
     if (!cluster)
         return 0;
@@ -19,41 +43,89 @@ static int need_to_see(struct access *access, const char *permission, const char
         access, need, access_text(access, "%.*s", (int)strcspn(cluster + 1, "/"), cluster + 1)));
 }
 
-static int may_see(struct access access, const struct principal *role,
-                   const struct resource_type *type, const char *arn, bool *out)
+/* EC2's calls that describe take no resource. */
+static int need_to_describe(struct access *access, const struct resource_type *type,
+                            const struct candidate *candidate)
 {
-    scope(text_free) char *why = NULL;
+    const char *arn = arn_behind(candidate->arn, "ecs") ? candidate->arn : "*";
     int r = 0;
 
     for (size_t i = 0; r == 0 && type->seen_by[i]; i++)
-        r = need_to_see(&access, type->seen_by[i], arn);
+        r = need_on(access, type->seen_by[i], arn);
+    return err_up(r);
+}
+
+/* Actions on a cluster or a subnet are done to its machines. */
+static int need_to_act(struct access *access, const struct resource_type *type,
+                       const struct candidate *candidate, const char *permission)
+{
+    switch (type->kind) {
+    case RESOURCE_CLUSTER:
+        return err_up(
+            need_on(access, permission,
+                    access_arn(access, "ecs", "container-instance/%s/*", candidate->name)));
+    case RESOURCE_SUBNET:
+        return err_up(need_on(access, permission, access_arn(access, "ec2", "instance/*")));
+    case RESOURCE_TASK:
+        return err_up(need_on(access, permission, candidate->arn));
+    default:
+        return err_up(sight_put_worker_tags(
+            access, access_action(access, permission, candidate->arn), candidate->seq));
+    }
+}
+
+/* action: NULL asks whether the role may describe the candidate. */
+static int ask_role(const struct viewer *viewer, const struct candidate *candidate,
+                    const struct action_type *action, bool *out_may)
+{
+    struct access access = {.txn = viewer->txn, .settings = viewer->settings};
+    scope(text_free) char *why = NULL;
+    int r = action ? need_to_act(&access, viewer->type, candidate, action->permissions[0])
+                   : need_to_describe(&access, viewer->type, candidate);
+
     if (r == 0) {
-        why = service_role_refusal(role, &access);
-        *out = !why;
+        why = service_role_refusal(viewer->role, &access);
+        *out_may = !why;
     }
     access_fini(&access);
     return err_up(r);
 }
 
-int sight_narrow(struct txn *txn, const State__Settings *settings, const char *role_arn,
-                 const struct resource_type *type, struct candidates *candidates)
+static int may_see(const struct viewer *viewer, const Fis__Experiment *experiment,
+                   const char *target_name, const struct candidate *candidate, bool *out)
 {
-    struct principal *role = NULL;
+    int r = ask_role(viewer, candidate, NULL, out);
+
+    for (size_t i = 0; r == 0 && !*out && i < experiment->n_actions; i++) {
+        const Fis__ExperimentAction *action = experiment->actions[i]->value;
+        const struct action_type *type = action_type_named(action->action_id);
+
+        if (type->permissions[0] && action->n_targets > 0 &&
+            text_same(action->targets[0]->value, target_name))
+            r = ask_role(viewer, candidate, type, out);
+    }
+    return err_up(r);
+}
+
+int sight_narrow(struct txn *txn, const State__Settings *settings,
+                 const Fis__Experiment *experiment, const Fis__NamedTarget *target,
+                 struct candidates *candidates)
+{
+    struct viewer viewer = {txn, settings, NULL, resource_type_named(target->value->resource_type)};
     size_t kept = 0;
-    int r = service_role_find(txn, settings, role_arn, &role);
+    int r = service_role_find(txn, settings, experiment->role_arn, &viewer.role);
 
     for (size_t i = 0; r == 0 && i < candidates->count; i++) {
         struct candidate held = candidates->items[i];
         bool is_seen = false;
 
-        r = may_see((struct access){.txn = txn, .settings = settings}, role, type, held.arn,
-                    &is_seen);
+        r = may_see(&viewer, experiment, target->name, &held, &is_seen);
         if (is_seen) {
             candidates->items[i] = candidates->items[kept];
             candidates->items[kept++] = held;
         }
     }
-    principal_free(role);
+    principal_free(viewer.role);
     candidates_cut(candidates, kept);
     return r < 0 ? err_up(r) : 0;
 }

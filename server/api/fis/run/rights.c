@@ -6,6 +6,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/events/targets/rights.h"
+#include "server/api/fis/plan/sight.h"
 #include "server/api/fis/run/experiment_log.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/tables.h"
@@ -43,22 +44,6 @@ static int ask_role(const struct run *run, const struct access *access, char **o
     return 0;
 }
 
-static int put_worker_tags(struct access *access, struct access_need *need, uint64_t worker_seq)
-{
-    scope(worker_record_free) State__Worker *worker = NULL;
-    int r = table_worker(access->txn, worker_seq, &worker);
-
-    for (size_t i = 0; r == 0 && i < worker->n_tags; i++) {
-        const char *value = access_text(access, "%s", text_or(worker->tags[i]->value, ""));
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", worker->tags[i]->key),
-                   value);
-        access_key(access, need, access_text(access, "ec2:ResourceTag/%s", worker->tags[i]->key),
-                   value);
-    }
-    return r < 0 ? err_up(r) : 0;
-}
-
 /* The ARNs of a step's instances come in the order of its workers, before those of managers. */
 static int need_resource(struct access *access, const char *permission,
                          const Experiment__Step *step, size_t index)
@@ -79,7 +64,7 @@ static int need_resource(struct access *access, const char *permission,
             access, need,
             access_text(access, "%.*s", (int)strcspn(cluster + 1, "/"), cluster + 1)));
     return index < step->n_worker_seqs
-               ? err_up(put_worker_tags(access, need, step->worker_seqs[index]))
+               ? err_up(sight_put_worker_tags(access, need, step->worker_seqs[index]))
                : 0;
 }
 
