@@ -4,7 +4,9 @@ import pathlib
 import resource
 import sys
 
-from harness import Task, wait_until
+import pytest
+
+from harness import Task, paths_below, wait_until
 
 LAB = ("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process")
 GROWS = """import sys
@@ -66,6 +68,20 @@ def test_a_task_lacks_memory_until_it_is_healed(lab, tmp_path):
     lab.web(1)
     assert grow(lab, tmp_path / "squeezed") != 0
     assert grow(lab, tmp_path / "healed", "heal") == 0
+
+
+def test_swap_does_not_make_up_for_it(lab):
+    """tests/vm/faults runs the story above on a machine that has swap."""
+    task = lab.web(1)[0]
+    limits = [path for path in paths_below("/sys/fs/cgroup")
+              if path.parent.name == f"cais-{task.id}" and path.name in ("memory.swap.max", "memory.memsw.limit_in_bytes")]
+    if not limits:
+        pytest.skip("the task has no control group that counts swap")
+    before = limits[0].read_text()
+    lab.cais("inject", "steal-memory", "web", "10%")
+    assert limits[0].read_text() != before
+    lab.cais("heal")
+    assert limits[0].read_text() == before
 
 
 def test_a_manager_gets_its_limit_back(lab):

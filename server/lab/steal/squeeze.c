@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 
 #include "proto/base/err.h"
@@ -19,10 +20,15 @@ struct lowered {
     rlim_t after;
 };
 
+/* A file of a control group. */
+struct setting {
+    char *path; /* NULL: it was not changed. */
+    char before[VALUE_SIZE];
+};
+
 struct squeeze {
     uint64_t left_bytes;
-    char *limit_path; /* Of a control group. NULL: there is none. */
-    char before[VALUE_SIZE];
+    struct setting memory, swap;
     struct lowered *limits; /* Of processes. */
     size_t limit_count;
 };
@@ -49,29 +55,75 @@ static int write_value(const char *path, const char *value)
     return fd < 0 || write(fd, value, strlen(value)) < 0 ? err_new(-errno) : 0;
 }
 
+/* Gives the path of one of a group's files. */
+static char *path_of(const char *dir, const char *name)
+{
+    return mem_format("%s/memory.%s", dir, name);
+}
+
+/* 0 for "max". */
+static int read_number(const char *dir, const char *name, uint64_t *out)
+{
+    scope(text_free) char *path = path_of(dir, name);
+    char value[VALUE_SIZE];
+    int r = read_value(path, value);
+
+    if (r == 0)
+        *out = strtoull(value, NULL, 10);
+    return err_up(r);
+}
+
+static int setting_change(struct setting *setting, const char *dir, const char *name, uint64_t to)
+{
+    scope(text_free) char *path = path_of(dir, name);
+    scope(text_free) char *value = mem_format("%" PRIu64, to);
+    int r = read_value(path, setting->before);
+
+    if (r == 0)
+        r = write_value(path, value);
+    if (r == 0)
+        setting->path = steal(path);
+    return err_up(r);
+}
+
+static void setting_restore(struct setting *setting)
+{
+    if (setting->path)
+        (void)write_value(setting->path, setting->before); /* The task may have ended. */
+    free(setting->path);
+}
+
+/* How much a group has in swap. Version 1 counts it together with the memory. */
+static int read_swapped(const char *dir, bool is_unified, uint64_t memory_bytes, uint64_t *out)
+{
+    int r = read_number(dir, is_unified ? "swap.current" : "memsw.usage_in_bytes", out);
+
+    if (r == 0 && !is_unified)
+        *out -= MIN(*out, memory_bytes);
+    return err_up(r);
+}
+
+/* The group gets no more swap than it uses, or it would find there all that it has lost. A kernel
+ * that counts no swap has no files for that. */
 static int lower_group(struct squeeze *squeeze, const char *dir, bool is_unified,
                        uint64_t machine_bytes, unsigned percent)
 {
-    scope(text_free) char *limit_path =
-        mem_format("%s/memory.%s", dir, is_unified ? "max" : "limit_in_bytes");
-    scope(text_free) char *usage_path =
-        mem_format("%s/memory.%s", dir, is_unified ? "current" : "usage_in_bytes");
-    char value[VALUE_SIZE];
-    uint64_t has, uses;
-    int r = read_value(limit_path, squeeze->before);
+    const char *limit = is_unified ? "max" : "limit_in_bytes";
+    uint64_t has = 0, uses = 0, swapped = 0, lowered;
+    int r = read_number(dir, limit, &has);
 
     if (r == 0)
-        r = read_value(usage_path, value);
+        r = read_number(dir, is_unified ? "current" : "usage_in_bytes", &uses);
     if (r < 0)
         return err_up(r);
-    has = strtoull(squeeze->before, NULL, 10); /* 0 for "max". */
-    uses = strtoull(value, NULL, 10);
     squeeze->left_bytes = left_of(has && has < machine_bytes ? has : machine_bytes, uses, percent);
-    snprintf(value, sizeof value, "%" PRIu64, uses + squeeze->left_bytes);
-    r = write_value(limit_path, value);
-    if (r == 0)
-        squeeze->limit_path = steal(limit_path);
-    return err_up(r);
+    lowered = uses + squeeze->left_bytes;
+    r = setting_change(&squeeze->memory, dir, limit, lowered);
+    if (r < 0 || read_swapped(dir, is_unified, uses, &swapped) < 0)
+        return err_up(r);
+    return err_up(is_unified ? setting_change(&squeeze->swap, dir, "swap.max", swapped)
+                             : setting_change(&squeeze->swap, dir, "memsw.limit_in_bytes",
+                                              lowered + swapped));
 }
 
 /* ---- processes */
@@ -194,11 +246,10 @@ uint64_t squeeze_left_bytes(const struct squeeze *squeeze)
 
 void squeeze_end(struct squeeze *squeeze)
 {
-    if (squeeze->limit_path)
-        (void)write_value(squeeze->limit_path, squeeze->before); /* The task may have ended. */
+    setting_restore(&squeeze->swap); /* In version 1 it is never below the limit of memory. */
+    setting_restore(&squeeze->memory);
     if (squeeze->limit_count > 0)
         process_each(restore_process, squeeze);
-    free(squeeze->limit_path);
     free(squeeze->limits);
     free(squeeze);
 }

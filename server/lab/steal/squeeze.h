@@ -2,8 +2,8 @@
  * Takes memory from a task or a node by lowering its limit, so that the machine loses none.
  *
  * What is taken is a share of the memory that was still free for it. A task's control group gets a
- * lower limit: the kernel drops its caches, and kills it if it needs more. Processes without a
- * group get a lower RLIMIT_DATA: their allocations fail.
+ * lower limit, and no more swap: the kernel drops its caches, and kills it if it needs more.
+ * Processes without a group get a lower RLIMIT_DATA: their allocations fail.
  */
 #pragma once
 
