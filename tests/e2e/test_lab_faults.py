@@ -120,7 +120,13 @@ def test_memory_runs_out(lab, image, service):
     assert "runs out of memory" in says(lab, f"inject out-of-memory {service}")
     container = ended(lab, task)["containers"][0]
     assert (container["exitCode"], container["reason"]) == (137, "OutOfMemoryError: Container killed due to memory usage")
-    wait_until("its control groups are gone", lambda: not list(pathlib.Path("/sys/fs/cgroup").glob(f"*/cais/cais-{task.id}")), 10)
+    wait_until("its control groups are gone", lambda: all(
+        path.name != f"cais-{task.id}" for path in harness.paths_below("/sys/fs/cgroup")), 10)
+
+
+def test_a_new_lab_can_do_what_was_said_before_it_was_there(lab, tmp_path):
+    assert says(lab, "faults --json") == harness.Lab(tmp_path / "none", port=1).cais("faults", "--json").stdout
+    assert not (tmp_path / "none").exists()
 
 
 def test_a_bad_version_fails_and_is_taken_back(lab, image, service):

@@ -172,6 +172,9 @@ def test_the_list_of_faults_says_what_this_lab_misses(lab, tmp_path):
     assert "in Go" in described(lab, "slow-disk")["misses"] and "--relay" in described(lab, "loss")["misses"]
     assert "--preload-tasks" in described(lab, "slow-disk", "--dir", tmp_path)["misses"]
     assert "with a space" in described(lab, "slow-disk", "--dir", tmp_path / "my lab")["why_not"]
+    if not harness.no_containers():  # So it may mount.
+        asks = 'mount -t tmpfs -o noexec none "$1" && "$0" lab faults --dir "$1/no/lab"'
+        assert "mounted with noexec" in subprocess.check_output(["unshare", "--mount", "sh", "-c", asks, harness.CAIS, tmp_path], text=True, timeout=60)
 
 
 def test_a_static_program_is_named(lab):

@@ -247,6 +247,13 @@ def test_a_task_that_is_ending_does_not_save_its_worker_s_memory(lab, app):
     assert "w1 may grow by" in said.stdout, said.stderr
 
 
+def test_the_list_of_faults_says_where_no_relay_can_be_had(lab, app):
+    """Within a task of this lab, since the kernel gives a process only one tap."""
+    words = [str(lab.home / harness.CAIS.name if os.geteuid() == 0 else lab.program), "lab", "faults", "--dir", str(lab.home / "none")]
+    assert "--relay\n    NOT HERE: seccomp" in app(f"__import__('subprocess').check_output({words}, text=True)")
+    assert json.loads(lab.cais("faults", "--json", "--dir", lab.home / "none").stdout)["why_no_relay"] is None
+
+
 def test_only_the_lab_s_user_can_reach_the_relay(lab):
     assert (lab.directory / "relay.sock").stat().st_mode & 0o777 == 0o600
 

@@ -8,8 +8,10 @@
 #include "proto/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/cli/verb.h"
+#include "server/lab/containers.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/home.h"
+#include "server/lab/relay/tap.h"
 #include "server/lab/verbs.h"
 
 struct asked {
@@ -60,7 +62,29 @@ static void add_orders(json_t *kinds)
                                         true, "why_not", "misses", "is_order", true));
 }
 
-static void print(const json_t *kinds)
+/* What `cais lab up` would choose on this machine. */
+static struct layout_options options_of_new_lab(const char *dir)
+{
+    scope(text_free) char *unfiltered = NULL;
+    scope(text_free) char *missing = containers_missing(dir, &unfiltered);
+    struct layout_options options;
+
+    layout_options_default(&options);
+    if (!missing)
+        snprintf(options.runtime, sizeof options.runtime, "mixed");
+    return options;
+}
+
+/* Gives why the lab would be refused a relay; NULL: it would get one, has one, or needs none. */
+static char *relay_lack(struct layout_options options)
+{
+    if (options.relay)
+        return NULL;
+    options.relay = true;
+    return layout_has_relay(&options) ? tap_lack() : NULL;
+}
+
+static void print(const json_t *kinds, const char *no_relay)
 {
     const json_t *kind;
     size_t i;
@@ -74,6 +98,8 @@ static void print(const json_t *kinds)
         if (reply_text(kind, "misses"))
             printf("    misses %s\n", reply_text(kind, "misses"));
     }
+    if (no_relay)
+        printf("cais lab up --relay\n    NOT HERE: %s\n", no_relay);
     puts("\nA TARGET is m1, w3, leader, zone:a, web, web in b, one of web or 30% of web.\n"
          "`cais lab inject FAULT [for 10s]` begins one, and `cais lab heal` ends them all.\n"
          "Those with `cais lab` before them are verbs of their own, for nodes and zones.");
@@ -88,6 +114,7 @@ int faults_main(int argc, char **argv)
     };
     scope(record_free) struct record *record = NULL;
     scope(text_free) char *dir = NULL;
+    scope(text_free) char *no_relay = NULL;
     struct layout_options options;
     struct asked asked = {0};
     json_t *kinds;
@@ -96,15 +123,14 @@ int faults_main(int argc, char **argv)
     dir = home_dir(argv[0], asked.dir);
     if (!dir)
         return EXIT_FAILED;
-    layout_options_default(&options);
-    if (record_load(dir, &record) == 0)
-        options = record->options;
+    options = record_load(dir, &record) == 0 ? record->options : options_of_new_lab(dir);
+    no_relay = relay_lack(options);
     kinds = fault_describe_kinds(&options, dir);
     add_orders(kinds);
     if (asked.json)
-        reply_give(json_pack("{s:O}", "kinds", kinds));
+        reply_give(json_pack("{s:O, s:s?}", "kinds", kinds, "why_no_relay", no_relay));
     else
-        print(kinds);
+        print(kinds, no_relay);
     json_decref(kinds);
     return EXIT_DONE;
 }

@@ -35,14 +35,28 @@ static void *map_new(struct sheets *sheets, const char *name, size_t size)
     return NULL;
 }
 
-char *sheets_objection(const char *dir)
+/* A directory that is not there yet will be on the file system of the nearest one above it. */
+static bool forbids_programs(const char *dir)
 {
+    scope(text_free) char *path = mem_string(dir);
     struct statvfs system;
 
+    while (statvfs(*path ? path : "/", &system) < 0) {
+        char *slash = strrchr(path, '/');
+
+        if (!slash)
+            return false;
+        *slash = '\0';
+    }
+    return system.f_flag & ST_NOEXEC;
+}
+
+char *sheets_objection(const char *dir)
+{
     if (strpbrk(dir, " :$"))
         return mem_string("LD_PRELOAD takes no path with a space, a colon or a dollar sign; start "
                           "the lab in another directory");
-    if (statvfs(dir, &system) == 0 && system.f_flag & ST_NOEXEC)
+    if (forbids_programs(dir))
         return mem_string("no library can be loaded from the lab's directory, which is mounted "
                           "with noexec; start the lab in another one");
     return NULL;

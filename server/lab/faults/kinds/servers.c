@@ -16,7 +16,9 @@ static bool has_containers(const struct layout_options *options)
     return strcmp(options->runtime, "mixed") == 0 || strcmp(options->runtime, "runc") == 0;
 }
 
-#define MEND "start the lab as root, or within deploy/rootless, to have containers"
+#define MEND                                                                                       \
+    "a new lab has containers if `cais worker --check` finds nothing missing: as root, or within " \
+    "deploy/rootless"
 
 /* ---- names */
 
