@@ -188,6 +188,22 @@ START_TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
 }
 END_TEST
 
+START_TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
+{
+    struct server *old = change_leader_of_all();
+
+    for (size_t i = 0; i < 4; i++) {
+        run(2200);
+        say_register(i);
+    }
+    run(2000);
+    leader()->core->worker_timeouts.checked_ms -= 2000; /* As if it had slept through these. */
+    run(2000);
+    ck_assert_uint_ge(leader()->core->connected, MANY - 4);
+    start(old);
+}
+END_TEST
+
 START_TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
 {
     struct server *old = change_leader_of_all();
@@ -211,6 +227,7 @@ int main(void)
     tcase_add_test(tc, who_comes_back_to_a_new_leader_is_told_at_once);
     tcase_add_test(tc, a_new_leader_awaits_workers_until_they_have_reported);
     tcase_add_test(tc, nobody_is_given_up_while_a_crowd_is_still_coming_back);
+    tcase_add_test(tc, a_leader_that_was_asleep_still_waits_for_the_crowd);
     tcase_add_test(tc, a_crowd_that_is_back_in_time_does_not_put_off_a_loss);
     return run_cases("core", tc);
 }

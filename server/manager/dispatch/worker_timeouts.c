@@ -14,7 +14,7 @@ enum {
     LOSE_TOGETHER = 10, /* Most workers in one command; fewer if they have LOSE_TASKS tasks. */
     LOSE_TASKS = 250,
     RETURN_MS = 5 * 60 * 1000,
-    STRAGGLE_INTERVALS = 20, /* For so many times worker_lost_ms a crowd may be returning. */
+    STRAGGLE_MS = 60 * 1000, /* For so long a crowd may be returning to a new leader. */
     LOSE_FIRST_MS = 3000, /* Tasks are replaced once all lost workers are declared, or by then. */
 };
 
@@ -91,20 +91,23 @@ static int fall_silent(struct core *core, struct session *session, struct silent
 
 /* By its turn (assignments.c) a worker is back within two thirds of the interval. One that comes
  * later shows that the crowd is held up, and that silence says nothing yet. */
-static void note_stragglers(struct core *core)
+static void note_stragglers(struct core *core, uint64_t late)
 {
     uint64_t led_ms = core->now_ms - core->worker_timeouts.began_ms;
     uint64_t interval_ms = core->config.worker_lost_ms;
-    bool is_late = core->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms &&
-                   led_ms < STRAGGLE_INTERVALS * interval_ms;
+    bool is_overdue =
+        core->connected > SESSIONS_CROWD && 3 * led_ms > 2 * interval_ms && led_ms < STRAGGLE_MS;
+    uint64_t *straggled_ms = &core->worker_timeouts.straggled_ms;
 
+    if (late > ASLEEP_MS && *straggled_ms > 0)
+        *straggled_ms = MIN(*straggled_ms + late, core->now_ms);
     for (size_t seq = 0; seq < core->sessions.count; seq++) {
         struct session *session = core->sessions.items[seq];
 
         if (!session || !session->is_inherited)
             continue;
-        if (session->is_back && is_late)
-            core->worker_timeouts.straggled_ms = core->now_ms;
+        if (session->is_back && is_overdue)
+            *straggled_ms = core->now_ms;
         session->is_inherited = session->connected && !session->is_back;
     }
 }
@@ -179,7 +182,7 @@ int worker_timeouts_check(struct core *core)
     core->worker_timeouts.more = false;
     core->connected = sessions_connected(&core->sessions);
     core->awaited = sessions_awaited(&core->sessions);
-    note_stragglers(core);
+    note_stragglers(core, late);
     for (size_t seq = 0; seq < core->sessions.count && r == 0; seq++) {
         struct session *session = core->sessions.items[seq];
 
