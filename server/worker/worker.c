@@ -56,7 +56,7 @@ struct worker {
     bool balances;             /* These three are kept to open the balancer again. */
     bool hides;
     bool has_containers;
-    bool has_logs;
+    bool runs_programs; /* Tasks that are not hollow, or a load balancer. */
     char *dir;
     uv_prepare_t turn; /* Runs after the loop's callbacks, before it waits. */
     uv_timer_t deadline;
@@ -408,7 +408,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
         .link = worker->link,
         .identity = worker_core_identity(worker->core),
         .dir = worker->dir,
-        .has_readers = filter.runs_containers || filter.balances,
+        .has_readers = worker->runs_programs,
         .keepers =
             {
                 filter_keeper_open(&filter),
@@ -429,7 +429,7 @@ static void open_shipper(struct worker *worker, uv_loop_t *loop)
                                                .dir = worker->dir,
                                                .identity = worker_core_identity(worker->core)};
 
-    if (worker->has_logs)
+    if (worker->runs_programs)
         worker->shipper = log_shipper_new(loop, &shipper);
 }
 
@@ -482,7 +482,7 @@ static void open_beside(struct worker *worker, uv_loop_t *loop, const struct wor
                                                            .identity = identity,
                                                            .looked = looked,
                                                            .context = worker});
-    worker->has_logs = config->open_runtime != runtime_hollow_open || config->balances;
+    worker->runs_programs = config->open_runtime != runtime_hollow_open || config->balances;
     open_shipper(worker, loop);
     if (worker->metadata)
         metadata_use(worker->metadata, worker->link, worker_core_managers(worker->core), identity);
