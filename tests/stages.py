@@ -32,7 +32,7 @@ PACKAGE_SECONDS = 600
 SIM_SEEDS = 70
 SIM_SECONDS = 300
 SIM_MUTANTS = ("uncommitted_applied", "wrong_worker", "token_not_remembered", "version_stands_still", "silence_not_reset")
-THREADED = ("env_adopt", "fabric", "queue", "api", "api_taken", "https", "core", "images", "load", "rpc_server", "dns", "upstream")  # Units whose code runs on several threads.
+THREADED = ("env_adopt", "fabric", "fabric_faults", "queue", "api", "api_taken", "https", "core", "images", "load", "rpc_server", "dns", "upstream")  # Units whose code runs on several threads.
 
 
 class Tally:

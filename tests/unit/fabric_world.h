@@ -73,16 +73,17 @@ static inline struct in_addr address_of(const char *name)
     return layout->nodes[node].real;
 }
 
-/* Call a manager's face as another node would. The kernel accepts at once: it is loopback. */
+/* Call a manager's face as another node would. The kernel accepts at once: it is loopback. A
+ * connect() that blocks could be told of the fabric's reset, which is for hear_reset(). */
 static inline int call_from(struct in_addr from, size_t manager)
 {
     struct sockaddr_in source = {.sin_family = AF_INET, .sin_addr = from};
     struct sockaddr_in face = layout_face(layout, manager, PEERS);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof source), 0);
-    ck_assert_int_eq(connect(fd, (struct sockaddr *)&face, sizeof face), 0);
-    fcntl(fd, F_SETFL, O_NONBLOCK);
+    ck_assert(connect(fd, (struct sockaddr *)&face, sizeof face) == 0 || errno == EINPROGRESS);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, BOUND_MS), 1);
     return fd;
 }
 

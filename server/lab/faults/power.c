@@ -167,13 +167,17 @@ static void switch_on(struct errand *errand, struct daemon *daemon, void *own)
             continue;
         faults_set_off(daemon->faults, i, false);
         fabric_reset_node(daemon->fabric, i);
+    }
+    fabric_refresh(daemon->fabric);
+    for (size_t i = 0; i < daemon->layout->node_count; i++) {
+        if (!switching->nodes[i] || power_is_cut(power, i))
+            continue;
         if (power->supplies[i].is_wanted)
             power_start(power, i);
         if (supervisor_pid(daemon->supervisor, i) > 0)
             errand_say(errand, "%s started (pid %d)", daemon->layout->nodes[i].name,
                        (int)supervisor_pid(daemon->supervisor, i));
     }
-    fabric_refresh(daemon->fabric);
     switching_free(switching);
 }
 
