@@ -251,6 +251,25 @@ START_TEST(chaos_forgets_no_kind)
 }
 END_TEST
 
+static const struct {
+    const char *a, *b;
+    bool clash;
+} pairs[] = {
+    {"bad-version", "no-descriptors", true}, /* It could not be undone. */
+    {"brown-out", "reclaim-spot", true},     {"two-zones", "crash-loop", true},
+    {"bad-version", "fail-power", false},    {"no-descriptors", "crash-loop", false},
+};
+
+/* Each is the first entry of its kind. */
+START_TEST(chaos_keeps_some_faults_apart)
+{
+    const struct chaos_entry *a = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].a))];
+    const struct chaos_entry *b = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].b))];
+
+    ck_assert_int_eq(chaos_menu_clash(a, b), pairs[_i].clash);
+}
+END_TEST
+
 START_TEST(services_are_told_apart_by_name)
 {
     scope(scenario_free) struct scenario *scenario =
@@ -493,6 +512,7 @@ int main(void)
     tcase_add_test(scenario, a_lab_that_runs_is_as_it_is);
     tcase_add_test(scenario, a_lab_of_both_kinds_has_either);
     tcase_add_loop_test(scenario, only_a_lab_that_needs_it_preloads_its_tasks, 0, ROWS(preloading));
+    tcase_add_loop_test(scenario, chaos_keeps_some_faults_apart, 0, ROWS(pairs));
     tcase_add_test(scenario, there_are_limits);
     return run_cases("scenario", scenario);
 }

@@ -81,6 +81,23 @@ bool chaos_menu_has(struct chaos_choice choice, size_t index)
            (!choice.of_managers || chaos_menu[index].aim == CHAOS_MANAGER);
 }
 
+/* These are done and undone by the API, which a fault of the leader can take away. */
+static bool needs_api(const struct chaos_entry *entry)
+{
+    return strcmp(entry->kind, "bad-version") == 0 || strcmp(entry->kind, "reclaim-spot") == 0;
+}
+
+static bool reaches_managers(const struct chaos_entry *entry)
+{
+    return entry->aim == CHAOS_MANAGER || entry->aim == CHAOS_ZONE || entry->aim == CHAOS_ZONE_NAME;
+}
+
+bool chaos_menu_clash(const struct chaos_entry *a, const struct chaos_entry *b)
+{
+    return a->aim == CHAOS_LAB || b->aim == CHAOS_LAB || (needs_api(a) && reaches_managers(b)) ||
+           (needs_api(b) && reaches_managers(a));
+}
+
 char *chaos_menu_statement(const struct chaos_entry *entry, const char *target)
 {
     return mem_format("%s%s%s%s%s", entry->kind, *target ? " " : "", target,

@@ -42,5 +42,8 @@ uint64_t chaos_menu_named(const char *kind);
 
 bool chaos_menu_has(struct chaos_choice choice, size_t index);
 
+/* Whether two faults must not be in force together, wherever they are. */
+bool chaos_menu_clash(const struct chaos_entry *a, const struct chaos_entry *b);
+
 /* Gives. target: "" for CHAOS_LAB. */
 char *chaos_menu_statement(const struct chaos_entry *entry, const char *target);

@@ -291,7 +291,7 @@ static void pass(struct chaos *chaos, int64_t until_ms)
 
 static bool are_at_odds(const struct blow *a, const struct blow *b)
 {
-    return (a->zones & b->zones) || a->entry->aim == CHAOS_LAB || b->entry->aim == CHAOS_LAB ||
+    return (a->zones & b->zones) || chaos_menu_clash(a->entry, b->entry) ||
            strcmp(a->statement, b->statement) == 0;
 }
 

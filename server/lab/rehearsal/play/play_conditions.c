@@ -394,9 +394,11 @@ static void append_trouble(struct rehearsal *rehearsal, const struct scenario_st
         step->condition != SCENARIO_ANSWERS)
         return;
     for (size_t i = 0; i < rehearsal->scenario->service_count; i++) {
+        scope(buffer_fini) struct buffer unused = {0};
         scope(text_free) char *trouble = NULL;
 
-        if (step->service == i || (step->service == SCENARIO_EVERY && i < step->service_count))
+        if (step->service == i || (step->service == SCENARIO_EVERY && i < step->service_count &&
+                                   !holds_of_service(rehearsal, step, i, &unused)))
             trouble = service_trouble(&rehearsal->api, rehearsal->scenario->services[i]);
         if (trouble)
             buffer_append_format(out, "; %s", trouble);
