@@ -16,9 +16,7 @@ static bool has_containers(const struct layout_options *options)
     return strcmp(options->runtime, "mixed") == 0 || strcmp(options->runtime, "runc") == 0;
 }
 
-#define MEND                                                                                       \
-    "a new lab has containers if `cais worker --check` finds nothing missing: as root, or within " \
-    "deploy/rootless"
+#define MEND "containers need root or deploy/rootless, and a new lab without --runtime process"
 
 /* ---- names */
 
