@@ -250,7 +250,7 @@ const stories = {
         await signIn(page, key);
         await see(page, 'ann', '.account');
         await goTo(page, 'Services');
-        await page.getByRole('link', { name: 'shop' }).click();
+        await page.getByRole('link', { name: 'shop', exact: true }).click();
         await button(page, 'Scale').waitFor();
         await button(page, 'Deploy').waitFor();
         assert.deepEqual(await buttonsAt(page, `${url}#/services/default/web`, 'Successful'), []);

@@ -167,9 +167,14 @@ class Disk:
         self.where = None
 
     def mend(self):
-        """As after a power cut: what was synced is there."""
+        """As after a power cut: what was synced is there.
+
+        A copy is mounted. A mount namespace that another test has made meanwhile keeps the dead file system alive, and
+        the same image would be given that one again.
+        """
         where = self.where
         self.take_away()
+        self.image = shutil.copyfile(self.image, f"{self.image}.mended")
         self.mount(where)
 
 

@@ -102,9 +102,11 @@ START_TEST(requests_are_counted_though_haproxy_is_reloaded)
 {
     Balancer__Configuration *more = with(ONE, 0, false);
     unsigned before;
+    pid_t old;
 
     node_use(node, 1, with(ONE, 0, false));
     until_answers(PORT, ONE);
+    old = find_worker();
     loop_until(counted() >= 0);
     before = one.requests;
     for (int i = 0; i < 10; i++)
@@ -112,6 +114,7 @@ START_TEST(requests_are_counted_though_haproxy_is_reloaded)
     add_listener(more, 4, PORT + 1, forward(more->groups[0]));
     node_use(node, 2, more);
     until_answers(PORT + 1, ONE);
+    loop_until(kill(old, 0) < 0); /* What it takes in its last moment is not counted (traffic.h). */
     for (int i = 0; i < 10; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
     loop_until(counted() >= one.requests - before);
