@@ -306,8 +306,8 @@ static void print_said(json_t *said, const struct asked *asked)
     json_array_foreach(said, i, line) printf("%s\n", json_string_value(line));
 }
 
-/* Workers that are started for the first time need a token. The daemon cannot wait for one: the
- * managers talk through it. */
+/* Workers that are started for the first time need a token. The daemon cannot wait for one: it
+ * serves the lab's endpoint. */
 static bool prepare(const char *program, const char *dir, const struct asked *asked)
 {
     bool grows = strcmp(asked->shape->verb, "capacity") == 0 && strcmp(asked->args[0], "grow") == 0;

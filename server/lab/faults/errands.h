@@ -1,6 +1,6 @@
 /*
- * Work of faults that the daemon's loop must not wait for. Managers talk through that loop, so it
- * cannot call their API, and it cannot stand still while containers are removed.
+ * Work of faults that the daemon's loop must not wait for. That loop serves the lab's endpoint, so
+ * it cannot call the API, and it cannot stand still while containers are removed.
  *
  * An errand runs in a thread. Errands of one lane run in the order in which they were added, so a
  * fault is undone after it was done. The order that has caused an errand is answered after it.

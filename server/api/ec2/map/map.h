@@ -22,6 +22,9 @@ int map_version(struct txn *txn, Network__Version *out);
 /* What has changed since a version; the whole map if `since` is NULL or unknown. Gives *out. */
 int map_read(struct txn *txn, const Network__Version *since, Network__Map **out);
 
+/* A walked record of the journal, whose key is its number. Gives *out. */
+int map_change_unpack(struct bytes key, struct bytes value, Network__Change **out);
+
 /* Changes of peers, by worker (map_peer_changes.c). All zeroes: none. */
 struct map_peer_changes {
     struct map_peer_change {

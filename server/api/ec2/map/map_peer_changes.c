@@ -1,4 +1,3 @@
-#include <errno.h>
 #include <stdlib.h>
 
 #include "proto/base/err.h"
@@ -17,8 +16,7 @@ static int add_change(void *context, struct txn *txn, struct bytes key, struct b
     struct walk *walk = context;
     struct map_peer_changes *changes = &walk->changes;
     Network__Change *change;
-    int r = key.len == 8 ? record_unpack(value, &network__change__descriptor, &change)
-                         : err_new(-EUCLEAN);
+    int r = map_change_unpack(key, value, &change);
 
     (void)txn;
     if (r < 0)

@@ -39,12 +39,18 @@ int table_peer(struct txn *txn, uint64_t worker_seq, Network__Peer **out)
     return record_get(txn, TABLE_NETWORK_PEER, &key, &network__peer__descriptor, out);
 }
 
+int map_change_unpack(struct bytes key, struct bytes value, Network__Change **out)
+{
+    if (key.len != sizeof(uint64_t))
+        return err_new(-EUCLEAN);
+    return err_up(record_unpack(value, &network__change__descriptor, out));
+}
+
 static int take_version(void *context, struct txn *txn, struct bytes key, struct bytes value)
 {
     Network__Version *version = context;
     Network__Change *change;
-    int r = key.len == 8 ? record_unpack(value, &network__change__descriptor, &change)
-                         : err_new(-EUCLEAN);
+    int r = map_change_unpack(key, value, &change);
 
     (void)txn;
     if (r < 0)
@@ -150,8 +156,7 @@ static int each_change(void *context, struct txn *txn, struct bytes key, struct 
 {
     struct journal *journal = context;
     Network__Change *change;
-    int r = key.len == 8 ? record_unpack(value, &network__change__descriptor, &change)
-                         : err_new(-EUCLEAN);
+    int r = map_change_unpack(key, value, &change);
 
     (void)txn;
     if (r < 0)

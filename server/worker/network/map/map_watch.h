@@ -3,8 +3,9 @@
  * the leader, and has keepers bring the machine in line with what comes.
  *
  * The map is kept in DIR/network-map, where the processes that make tasks' networks read it, and
- * from where the next agent begins. The leader is asked for more only when all keepers are done, so
- * changes that come faster than they are carried out are carried out together.
+ * from where the next agent begins; a hollow worker needs none. The leader is asked for more only
+ * when all keepers are done, so changes that come faster than they are carried out are carried out
+ * together.
  */
 #pragma once
 
