@@ -18,6 +18,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/cli/client.h"
+#include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/down/hunt.h"
 #include "server/lab/home.h"
@@ -220,81 +221,70 @@ static json_t *ask_status(const char *dir)
     return status;
 }
 
-/* The name of a dead one among the first `count` nodes, which are no spare workers; NULL: there is
- * none. Borrowed from the list. */
-static const char *dead_node(const json_t *nodes, size_t count)
+/* The last line of a node's log that contains this text; NULL: there is none. Gives. */
+static char *last_logged(const char *dir, const char *node, const char *text)
 {
-    const json_t *node;
-    size_t i;
-
-    json_array_foreach(nodes, i, node)
-    {
-        if (i < count && strcmp(json_string_value(json_object_get(node, "state")), "dead") == 0)
-            return json_string_value(json_object_get(node, "name"));
-    }
-    return NULL;
-}
-
-/* The last line of a node's log. Gives. */
-static char *last_words(const char *dir, const char *node)
-{
-    char *path = mem_format("%s/%s/log", dir, node);
-    char text[LINE_SIZE] = "";
+    scope(text_free) char *path = mem_format("%s/%s/log", dir, node);
     FILE *file = fopen(path, "re");
-    char *line = NULL;
+    char *line = NULL, *found = NULL;
     size_t size = 0;
 
-    while (file && getline(&line, &size, file) > 0)
-        snprintf(text, sizeof text, "%s", line);
+    while (file && getline(&line, &size, file) > 0) {
+        if (!strstr(line, text))
+            continue;
+        free(found);
+        found = mem_format("%.*s", (int)MIN(strcspn(line, "\n"), LINE_SIZE), line);
+    }
     if (file)
         fclose(file);
     free(line);
-    free(path);
-    text[strcspn(text, "\n")] = '\0';
-    return mem_string(text);
+    return found;
 }
 
 static char *tell_dead(const char *dir, const char *node)
 {
-    char *words = last_words(dir, node);
-    char *problem = mem_format("%s ended right after it was started%s%s", node,
-                               *words ? "; the last it said: " : "", words);
+    scope(text_free) char *words = last_logged(dir, node, "");
 
-    free(words);
-    return problem;
+    return mem_format("%s ended right after it was started%s%s", node,
+                      words ? "; the last it said: " : "", words ? words : "");
 }
 
-/* The count of workers that the leader calls ACTIVE and connected. Does not count Fargate's, which
- * the API does not show. */
-static size_t active_workers(const char *dir, const char *leader)
+/* To join again it needs an empty directory, so the log is that of the same member. */
+static bool was_removed(const char *dir, const char *node)
 {
-    char *home = mem_format("%s/%s", dir, leader);
+    scope(text_free) char *line = last_logged(dir, node, " manager.removed ");
+
+    return line != NULL;
+}
+
+/* How many in a list of the leader's have this flag; 0 if it does not answer. */
+static size_t count_listed(const char *home, const char *operation, const char *list,
+                           const char *flag)
+{
     json_t *request = json_object();
     struct client_answer answer = {0};
     size_t count = 0, i;
     const json_t *one;
 
-    if (client_operator(home, "ListWorkers", request, ASK_MS, &answer) == 0) {
-        json_array_foreach(json_object_get(answer.body, "workers"), i, one)
+    if (client_operator(home, operation, request, ASK_MS, &answer) == 0) {
+        json_array_foreach(json_object_get(answer.body, list), i, one)
         {
-            const char *status = json_string_value(json_object_get(one, "status"));
-
-            count += status && strcmp(status, "ACTIVE") == 0 &&
-                     json_is_true(json_object_get(one, "connected"));
+            count += json_is_true(json_object_get(one, flag));
         }
     }
     json_decref(request);
     json_decref(answer.body);
-    free(home);
     return count;
 }
 
 /* What is still missing before the lab can be used. */
 struct progress {
     bool leads;
-    size_t members, voters; /* Managers that have joined, and those that vote. */
-    size_t started, active; /* Workers. */
-    char *failed;           /* Set if waiting is useless: a sentence. */
+    size_t members, voters;    /* Managers that have joined, and those that vote. */
+    size_t held, removed;      /* Those that the operator has demoted, and removed. */
+    size_t started, connected; /* Workers. */
+    size_t awaited;            /* Those that only the stored state calls connected. */
+    char *failed;              /* Set if waiting is useless: a sentence. */
 };
 
 static void count_members(const json_t *managers, struct progress *out)
@@ -302,7 +292,6 @@ static void count_members(const json_t *managers, struct progress *out)
     const json_t *one;
     size_t i;
 
-    out->members = out->voters = 0;
     json_array_foreach(managers, i, one)
     {
         const char *member = json_string_value(json_object_get(one, "member"));
@@ -312,40 +301,66 @@ static void count_members(const json_t *managers, struct progress *out)
     }
 }
 
-/* The count of voters to wait for. */
-static size_t voters_of(const struct layout *layout)
-{
-    return layout->manager_count < VOTERS ? 1 : VOTERS;
-}
-
 static bool is_whole(const struct layout *layout, const struct progress *progress)
 {
-    return progress->leads && progress->members == layout->manager_count &&
-           progress->voters >= voters_of(layout);
+    size_t members = layout->manager_count - progress->removed;
+    size_t voters = members < VOTERS + progress->held ? 1 : VOTERS;
+
+    return progress->leads && progress->members == members && progress->voters >= voters;
+}
+
+/* The count of workers that have spoken to this leader. */
+static size_t heard_of(const struct progress *progress)
+{
+    return progress->connected - MIN(progress->awaited, progress->connected);
+}
+
+static void ask_leader(const char *dir, const json_t *status, struct progress *out)
+{
+    scope(text_free) char *home = mem_format("%s/%s", dir, reply_text(status, "leader"));
+
+    out->held = count_listed(home, "ListManagers", "managers", "held");
+    out->connected = count_listed(home, "ListWorkers", "workers", "connected");
+    out->awaited = (size_t)reply_number(status, "workers_awaited");
+}
+
+/* Of the first `count` nodes, which are no spare workers. */
+static void note_dead(const char *dir, const json_t *nodes, size_t count, struct progress *out)
+{
+    for (size_t i = 0; i < MIN(count, json_array_size(nodes)) && !out->failed; i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const char *name = reply_text(node, "name");
+
+        if (strcmp(reply_text(node, "state"), "dead") != 0)
+            continue;
+        if (was_removed(dir, name))
+            out->removed++;
+        else
+            out->failed = tell_dead(dir, name);
+    }
 }
 
 static void look(const char *dir, const struct layout *layout, struct progress *out)
 {
     json_t *status = ask_status(dir);
-    const char *dead = dead_node(json_object_get(status, "managers"), layout->manager_count);
 
-    if (!dead)
-        dead = dead_node(json_object_get(status, "workers"), out->started);
-    if (!status)
+    *out = (struct progress){.started = out->started};
+    if (!status) {
         out->failed = mem_string("the lab's daemon does not answer; lab.log may tell why");
-    else if (dead)
-        out->failed = tell_dead(dir, dead);
-    else
-        out->leads = json_is_string(json_object_get(status, "leader"));
-    if (out->leads && layout->options.workers > 0)
-        out->active = active_workers(dir, json_string_value(json_object_get(status, "leader")));
+        return;
+    }
+    note_dead(dir, json_object_get(status, "managers"), layout->manager_count, out);
+    note_dead(dir, json_object_get(status, "workers"), out->started, out);
     count_members(json_object_get(status, "managers"), out);
+    out->leads = reply_text(status, "leader") != NULL;
+    if (out->leads && !out->failed)
+        ask_leader(dir, status, out);
     json_decref(status);
 }
 
 static void start_more(const char *dir, const struct layout *layout, struct progress *progress)
 {
-    size_t count = MIN(layout->options.workers, progress->active + JOINING_MAX);
+    size_t count = MIN(layout->options.workers, progress->connected + JOINING_MAX);
     json_t *question, *answer = NULL;
 
     if (count <= progress->started)
@@ -372,7 +387,7 @@ char *ready_wait(const char *dir, const struct layout *layout)
 {
     int64_t deadline = now_ms() + READY_BOUND_MS;
     size_t workers = layout->options.workers;
-    size_t most_active = 0;
+    size_t most_heard = 0;
     struct progress progress = {.started = MIN(workers, LAYOUT_CROWD)};
 
     while (!progress.failed) {
@@ -380,11 +395,11 @@ char *ready_wait(const char *dir, const struct layout *layout)
 
         look(dir, layout, &progress);
         took_ms = now_ms() - began_ms;
-        if (progress.failed || (is_whole(layout, &progress) && progress.active >= workers))
+        if (progress.failed || (is_whole(layout, &progress) && heard_of(&progress) >= workers))
             break;
         start_more(dir, layout, &progress);
-        if (progress.active > most_active) {
-            most_active = progress.active;
+        if (heard_of(&progress) > most_heard) {
+            most_heard = heard_of(&progress);
             deadline = now_ms() + READY_BOUND_MS;
         }
         if (rest_until(now_ms() + ready_rest_ms(layout, took_ms)))
@@ -396,8 +411,8 @@ char *ready_wait(const char *dir, const struct layout *layout)
                 "%zu of %zu managers have joined, and %zu vote, after %d s", progress.members,
                 layout->manager_count, progress.voters, READY_BOUND_MS / 1000);
         else if (now_ms() >= deadline)
-            progress.failed = mem_format("%zu of %zu workers are ACTIVE after %d s",
-                                         progress.active, workers, READY_BOUND_MS / 1000);
+            progress.failed = mem_format("%zu of %zu workers are connected after %d s",
+                                         heard_of(&progress), workers, READY_BOUND_MS / 1000);
     }
     return progress.failed;
 }

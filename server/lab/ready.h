@@ -28,9 +28,10 @@ unsigned ready_rest_ms(const struct layout *layout, int64_t took_ms);
  * not be started. */
 int ready_start_daemon(const char *dir, int lock_fd, char **out_problem);
 
-/* Wait until there is a leader, all managers have joined, enough of them vote, and every worker is
- * ACTIVE and connected; those beyond LAYOUT_CROWD are started as the others join. Returns NULL, or
- * gives a sentence that says what went wrong. */
+/* Wait until there is a leader, all managers have joined, enough of them vote, and every worker has
+ * reached that leader; those beyond LAYOUT_CROWD are started as the others join. What the operator
+ * has drained, demoted or removed stays so. Returns NULL, or gives a sentence that says what went
+ * wrong. */
 char *ready_wait(const char *dir, const struct layout *layout);
 
 /* Take down the lab in this directory, if one runs, and wait until its daemon has ended. */

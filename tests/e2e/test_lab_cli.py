@@ -117,6 +117,30 @@ def test_down_and_up_again_keeps_the_state(fresh_lab, monkeypatch):
     assert [c["status"] for c in found["clusters"]] == ["ACTIVE"]
 
 
+def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
+    lab = fresh_lab
+    lab.up("--managers", "4", "--workers", "3", "--runtime", "hollow")
+    ecs, leader = lab.client(), lab.leader()
+    held, removed, _ = lab.followers()
+    drained = ecs.list_container_instances(filter="attribute:ecs.availability-zone == us-east-1a")["containerInstanceArns"]
+    ecs.update_container_instances_state(containerInstances=drained, status="DRAINING")
+    for order in ("zone fence us-east-1b", f"managers demote {held}", f"managers remove {removed}"):
+        # The leader refuses a change of members while it makes one of its own.
+        wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0, 30)
+    lab.cais("down")
+    lab.up()
+    assert lab.managers()[held]["member"] == "standby"
+    assert lab.client().list_container_instances(status="DRAINING")["containerInstanceArns"] == drained
+
+
+def test_up_returns_when_the_workers_are_back(fresh_lab):
+    """The stored state calls them connected before any has started."""
+    fresh_lab.up("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "hollow", "--latencies", "a-b=100ms")
+    fresh_lab.cais("down")
+    fresh_lab.up()
+    assert fresh_lab.status()["workers_awaited"] == 0
+
+
 def test_help_of_every_verb():
     verbs = ("up", "status", "kill", "stop", "cont", "start", "cut", "heal", "delay", "fail-zone", "restore-zone", "down")
     for verb in verbs:
