@@ -117,6 +117,11 @@ static char *problem_of_latencies(const struct layout_options *options)
     return problem ? mem_format("--latencies %s", problem) : NULL;
 }
 
+bool layout_has_containers(const struct layout_options *options)
+{
+    return strcmp(options->runtime, "mixed") == 0 || strcmp(options->runtime, "runc") == 0;
+}
+
 bool layout_has_relay(const struct layout_options *options)
 {
     return options->relay && options->workers + options->spare_workers > 0 &&

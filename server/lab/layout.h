@@ -96,6 +96,9 @@ int layout_parse_api(const char *text, struct layout_options *out);
 /* Check the options. Returns NULL, or gives a sentence that names the wrong option. */
 char *layout_problem(const struct layout_options *options);
 
+/* Whether tasks can be containers. */
+bool layout_has_containers(const struct layout_options *options);
+
 /* Whether a relay is asked for, and there can be tasks that are processes. */
 bool layout_has_relay(const struct layout_options *options);
 

@@ -316,10 +316,8 @@ static int check_dir(struct up *up)
 static int check_user(const struct up *up)
 {
     const struct layout_options *options = &up->options;
-    bool containers =
-        strcmp(options->runtime, "mixed") == 0 || strcmp(options->runtime, "runc") == 0;
 
-    if (geteuid() == 0 || options->workers == 0 || !containers)
+    if (geteuid() == 0 || options->workers == 0 || !layout_has_containers(options))
         return EXIT_DONE;
     return verb_failed(
         up->program,

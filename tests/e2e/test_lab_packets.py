@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import ctypes
+import json
 import os
 import shutil
 import signal
@@ -230,6 +231,16 @@ def lose_the_registry(lab, old, push_new):
     assert digest_of_a_new_task("after") != old
 
 
+def list_what_the_kernel_allows(lab):
+    def kinds(*before):
+        said = subprocess.check_output([*before, harness.CAIS, "lab", "faults", "--json", "--dir", lab.directory])
+        return {each["kind"]: each for each in json.loads(said)["kinds"]}
+
+    allowed, denied = kinds(), kinds("setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-net_admin")
+    assert allowed["dns-down"]["possible"] and allowed["loss"]["misses"] is None
+    assert "only by root" in denied["dns-down"]["why_not"] and denied["loss"]["misses"].startswith("containers: ")
+
+
 def kill_the_daemon(lab, web, far):
     lab.cais("inject", "cut", "web")
     assert "cais-impair" in tables(web.space) and "cais-impair" in tables(MACHINE)
@@ -257,6 +268,7 @@ def test_faults_reach_containers_and_are_healed(tmp_path):
                 break_open_connections(lab, web, far)
                 follow_a_new_task(lab, far, store)
                 lose_the_registry(lab, web.digest, lambda: registry.push(new, "app:latest"))
+                list_what_the_kernel_allows(lab)
                 kill_the_daemon(lab, web, far)
             finally:
                 lab.down()

@@ -11,20 +11,21 @@
 #include "server/lab/filters/whereabouts.h"
 #include "server/worker/impair/offline.h"
 
-static bool has_containers(const struct layout_options *options)
-{
-    return strcmp(options->runtime, "mixed") == 0 || strcmp(options->runtime, "runc") == 0;
-}
-
 #define MEND "containers need root or deploy/rootless, and a new lab without --runtime process"
 
 /* ---- names */
 
 static char *dns_lacks(const struct layout_options *options)
 {
-    return has_containers(options)
+    return layout_has_containers(options)
                ? NULL
                : mem_string("plain processes ask the machine's own name servers; " MEND);
+}
+
+static char *dns_objection(const char *dir)
+{
+    (void)dir;
+    return filters_objection();
 }
 
 static void read_dns(struct fault *fault, struct words *words, const struct layout *layout)
@@ -84,6 +85,7 @@ const struct fault_kind fault_dns_down = {
     .usage = "TARGET",
     .summary = "the queries of containers for names get no answer",
     .lacks = dns_lacks,
+    .objects_to = dns_objection,
     .read = read_dns,
     .begin = begin_dns,
     .keep = keep_dns,
@@ -99,7 +101,8 @@ struct outage {
 
 static char *registry_lacks(const struct layout_options *options)
 {
-    return has_containers(options) ? NULL : mem_string("plain processes have no images; " MEND);
+    return layout_has_containers(options) ? NULL
+                                          : mem_string("plain processes have no images; " MEND);
 }
 
 static void read_registry(struct fault *fault, struct words *words, const struct layout *layout)

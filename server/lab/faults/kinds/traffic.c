@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
+#include "server/lab/filters/filters.h"
 #include "server/lab/traffic/quantity.h"
 
 enum { FLAP_MS = 2000, FLAP_MIN_MS = 200, FLAP_MAX_MS = 60 * 60 * 1000 };
@@ -186,13 +187,24 @@ static void read_latencies(struct fault *fault, struct words *words, const struc
 
 /* ---- acting */
 
-char *fault_traffic_misses(const struct layout_options *options)
+static const char *missed_of_processes(const struct layout_options *options)
 {
     if (layout_has_relay(options))
-        return mem_string("UDP of plain processes");
+        return "UDP of plain processes";
     if (strcmp(options->runtime, "runc") == 0 || strcmp(options->runtime, "hollow") == 0)
         return NULL;
-    return mem_string("tasks that are plain processes, unless the lab is started with --relay");
+    return "tasks that are plain processes, unless the lab is started with --relay";
+}
+
+char *fault_traffic_misses(const struct layout_options *options)
+{
+    scope(text_free) char *objection = layout_has_containers(options) ? filters_objection() : NULL;
+    const char *processes = missed_of_processes(options);
+
+    if (!objection)
+        return processes ? mem_string(processes) : NULL;
+    return mem_format("%s%scontainers: %s", processes ? processes : "", processes ? "; and " : "",
+                      objection);
 }
 
 static char *impose(struct fault *fault, struct daemon *daemon)
