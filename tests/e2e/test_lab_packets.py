@@ -238,7 +238,10 @@ def list_what_the_kernel_allows(lab):
 
     allowed, denied = kinds(), kinds("setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-net_admin")
     assert allowed["dns-down"]["possible"] and allowed["loss"]["misses"] is None
-    assert "only by root" in denied["dns-down"]["why_not"] and denied["loss"]["misses"].startswith("containers: ")
+    assert "only by root" in denied["dns-down"]["why_not"] and denied["loss"]["misses"].startswith("the traffic of containers: ")
+    # A trial in the machine's network would drop the packets that faults hold there. A new network's first change is its generation 2.
+    then_change = f"{harness.CAIS} lab faults --dir {lab.directory} && nft --echo --handle add table probe"
+    assert "new generation 2 " in subprocess.check_output(["unshare", "--net", "sh", "-c", then_change], text=True)
 
 
 def kill_the_daemon(lab, web, far):

@@ -3,10 +3,12 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/lab/faults/kinds/kinds.h"
+#include "server/lab/filters/sites.h"
 
 enum { FOR_MAX_MS = 24 * 60 * 60 * 1000, PERIOD_MIN_MS = 200 };
 
@@ -58,16 +60,30 @@ const struct fault_kind *const fault_kinds[] = {
     NULL,
 };
 
+static char *misses_of(const struct fault_kind *kind, const struct layout_options *options,
+                       const char *no_filters)
+{
+    scope(text_free) char *own = kind->misses ? kind->misses(options) : NULL;
+
+    if (!no_filters || kind->filters != FAULT_FILTERS_TOO)
+        return steal(own);
+    return mem_format("%s%sthe traffic of containers: %s", own ? own : "", own ? "; and " : "",
+                      no_filters);
+}
+
+/* no_filters: why packets cannot be filtered here, or NULL. */
 static json_t *describe(const struct fault_kind *kind, const struct layout_options *options,
-                        const char *dir)
+                        const char *dir, const char *no_filters)
 {
     scope(text_free) char *lack = kind->lacks ? kind->lacks(options) : NULL;
     scope(text_free) char *miss = NULL;
 
     if (!lack && kind->objects_to)
         lack = kind->objects_to(dir);
-    if (!lack && kind->misses)
-        miss = kind->misses(options);
+    if (!lack && no_filters && kind->filters == FAULT_FILTERS_ONLY)
+        lack = mem_string(no_filters);
+    if (!lack)
+        miss = misses_of(kind, options, no_filters);
     return json_pack("{s:s, s:s, s:s, s:b, s:b, s:s?, s:s?}", "kind", kind->name, "usage",
                      kind->usage, "summary", kind->summary, "lasts", kind->end != NULL, "possible",
                      !lack, "why_not", lack, "misses", miss);
@@ -75,10 +91,13 @@ static json_t *describe(const struct fault_kind *kind, const struct layout_optio
 
 json_t *fault_describe_kinds(const struct layout_options *options, const char *dir)
 {
+    /* Whoever is not root may ask from outside the shell of deploy/rootless, and cannot tell. */
+    scope(text_free) char *no_filters =
+        layout_has_containers(options) && geteuid() == 0 ? sites_try() : NULL;
     json_t *kinds = json_array();
 
     for (const struct fault_kind *const *kind = fault_kinds; *kind; kind++)
-        json_array_append_new(kinds, describe(*kind, options, dir));
+        json_array_append_new(kinds, describe(*kind, options, dir, no_filters));
     return kinds;
 }
 

@@ -23,12 +23,16 @@ struct fault;
 
 enum { FAULT_TARGETS_MAX = 2 };
 
+/* Whether a kind acts by filters of containers' packets (server/lab/filters/filters.h). */
+enum fault_filters { FAULT_FILTERS_NOT, FAULT_FILTERS_TOO, FAULT_FILTERS_ONLY };
+
 struct fault_kind {
     const char *name;    /* The statement's first word. */
     const char *usage;   /* What follows it. */
     const char *summary; /* What it does, in a line. */
     size_t own_size;     /* Of fault.own. */
     bool preloads;       /* It reaches tasks only with layout_options.preload_tasks. */
+    enum fault_filters filters;
 
     /* For a name that a plain order has too (orders.h): whether these words are the fault's, with
      * words->next behind the name. NULL: they always are. */
@@ -77,7 +81,8 @@ struct fault {
 /* All kinds, and NULL behind them. */
 extern const struct fault_kind *const fault_kinds[];
 
-/* An array of {"kind", "usage", "summary", "lasts", "possible", "why_not", "misses"}. Gives. */
+/* An array of {"kind", "usage", "summary", "lasts", "possible", "why_not", "misses"}. Blocks while
+ * it tries the kernel. Gives. */
 json_t *fault_describe_kinds(const struct layout_options *options, const char *dir);
 
 /* The kind that has this name; NULL: none. */

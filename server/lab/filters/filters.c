@@ -1,7 +1,6 @@
 #include "server/lab/filters/filters.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
@@ -258,12 +257,6 @@ char *filters_lack(struct filters *filters)
 
     filters->is_tried = !problem;
     return problem;
-}
-
-/* Whoever is not root may be asking from outside the shell of deploy/rootless. */
-char *filters_objection(void)
-{
-    return geteuid() == 0 ? sites_try() : NULL;
 }
 
 static char *lacks(void *owner, const struct traffic_rule *rule)

@@ -23,9 +23,6 @@ void filters_close(struct filters *filters);
 /* Gives why packets cannot be filtered here; NULL: they can. */
 char *filters_lack(struct filters *filters);
 
-/* The same, as far as this process can tell for a lab's daemon. Blocks. */
-char *filters_objection(void);
-
 /* The name servers of the target's tasks are silent from one call to the other. Borrows the fixed
  * target for that time. */
 void filters_silence_names(struct filters *filters, const struct target *target);

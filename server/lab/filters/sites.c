@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <pthread.h>
+#include <sched.h>
 #include <string.h>
 
 #include "proto/base/crc32c.h"
@@ -148,15 +150,31 @@ size_t sites_reset(const struct scene *scene)
     return count;
 }
 
-/* No packet goes to 0.0.0.0. */
-char *sites_try(void)
+static int try_rule(void)
 {
-    struct packets_rule rule = {.match.peer = {.family = AF_INET, .prefix = 32},
-                                .effect.delay_us = 1};
+    struct packets_rule rule = {.effect.delay_us = 1};
     scope(packets_close) struct packets *packets = NULL;
     int r = packets_open(&(struct packets_config){0}, &packets);
 
-    if (r == 0)
-        r = packets_set(packets, &rule, 1);
+    return err_up(r < 0 ? r : packets_set(packets, &rule, 1));
+}
+
+/* The end of a rule drops all packets that wait in its namespace, so the trial has its own. */
+static void *try_apart(void *out)
+{
+    *(int *)out = unshare(CLONE_NEWNET) < 0 ? -errno : try_rule();
+    return NULL;
+}
+
+char *sites_try(void)
+{
+    pthread_t thread;
+    int tried = 0;
+    int r = -pthread_create(&thread, NULL, try_apart, &tried);
+
+    if (r == 0) {
+        pthread_join(thread, NULL);
+        r = tried;
+    }
     return r < 0 ? packets_explain(r) : NULL;
 }

@@ -21,5 +21,6 @@ void sites_clear(struct sites *sites);
 /* Reset the connections that the scene's conditions would touch. Returns how many. */
 size_t sites_reset(const struct scene *scene);
 
-/* Try whether rules can be made here. Returns NULL, or gives why not. */
+/* Try whether rules can be made here, without touching those in force. Returns NULL, or gives why
+ * not. */
 char *sites_try(void);

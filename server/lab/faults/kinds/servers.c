@@ -22,12 +22,6 @@ static char *dns_lacks(const struct layout_options *options)
                : mem_string("plain processes ask the machine's own name servers; " MEND);
 }
 
-static char *dns_objection(const char *dir)
-{
-    (void)dir;
-    return filters_objection();
-}
-
 static void read_dns(struct fault *fault, struct words *words, const struct layout *layout)
 {
     fault_read_target(fault, words, layout);
@@ -85,7 +79,7 @@ const struct fault_kind fault_dns_down = {
     .usage = "TARGET",
     .summary = "the queries of containers for names get no answer",
     .lacks = dns_lacks,
-    .objects_to = dns_objection,
+    .filters = FAULT_FILTERS_ONLY,
     .read = read_dns,
     .begin = begin_dns,
     .keep = keep_dns,

@@ -10,7 +10,6 @@
 #include "proto/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
-#include "server/lab/filters/filters.h"
 #include "server/lab/traffic/quantity.h"
 
 enum { FLAP_MS = 2000, FLAP_MIN_MS = 200, FLAP_MAX_MS = 60 * 60 * 1000 };
@@ -187,24 +186,13 @@ static void read_latencies(struct fault *fault, struct words *words, const struc
 
 /* ---- acting */
 
-static const char *missed_of_processes(const struct layout_options *options)
-{
-    if (layout_has_relay(options))
-        return "UDP of plain processes";
-    if (strcmp(options->runtime, "runc") == 0 || strcmp(options->runtime, "hollow") == 0)
-        return NULL;
-    return "tasks that are plain processes, unless the lab is started with --relay";
-}
-
 char *fault_traffic_misses(const struct layout_options *options)
 {
-    scope(text_free) char *objection = layout_has_containers(options) ? filters_objection() : NULL;
-    const char *processes = missed_of_processes(options);
-
-    if (!objection)
-        return processes ? mem_string(processes) : NULL;
-    return mem_format("%s%scontainers: %s", processes ? processes : "", processes ? "; and " : "",
-                      objection);
+    if (layout_has_relay(options))
+        return mem_string("UDP of plain processes");
+    if (strcmp(options->runtime, "runc") == 0 || strcmp(options->runtime, "hollow") == 0)
+        return NULL;
+    return mem_string("tasks that are plain processes, unless the lab is started with --relay");
 }
 
 static char *impose(struct fault *fault, struct daemon *daemon)
@@ -262,6 +250,7 @@ const struct fault_kind fault_delay = {
     .summary = "traffic arrives late; A and B are targets, `balancer` or `outside`",
     .own_size = sizeof(struct own),
     .claims = claims,
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_delay,
     .begin = begin_rule,
@@ -274,6 +263,7 @@ const struct fault_kind fault_cut = {
     .summary = "no traffic passes, and nobody is told",
     .own_size = sizeof(struct own),
     .claims = claims,
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_cut,
     .begin = begin_rule,
@@ -286,6 +276,7 @@ const struct fault_kind fault_reset = {
     .summary = "the connections that are open break, once",
     .own_size = sizeof(struct own),
     .claims = claims,
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_reset,
     .begin = begin_reset,
@@ -296,6 +287,7 @@ const struct fault_kind fault_loss = {
     .usage = "[tasks|all] A [B] 5% [one-way]",
     .summary = "packets are lost, so connections stall until they are sent again",
     .own_size = sizeof(struct own),
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_loss,
     .begin = begin_rule,
@@ -307,6 +299,7 @@ const struct fault_kind fault_bandwidth = {
     .usage = "[tasks|all] A [B] 10mbit [one-way]",
     .summary = "traffic passes at this rate at most",
     .own_size = sizeof(struct own),
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_bandwidth,
     .begin = begin_rule,
@@ -318,6 +311,7 @@ const struct fault_kind fault_flap = {
     .usage = "[tasks|all] A [B] [every 2s] [one-way]",
     .summary = "traffic is cut and passes in turn",
     .own_size = sizeof(struct own),
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_flap,
     .begin = begin_rule,
@@ -330,6 +324,7 @@ const struct fault_kind fault_latencies = {
     .usage = "same-city|us-east|eu-us|a-b=1ms a-c=40ms ...",
     .summary = "zones are as far apart as real ones, for tasks, managers and workers",
     .own_size = sizeof(struct own),
+    .filters = FAULT_FILTERS_TOO,
     .misses = fault_traffic_misses,
     .read = read_latencies,
     .begin = begin_rule,

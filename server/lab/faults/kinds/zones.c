@@ -122,6 +122,7 @@ const struct fault_kind fault_brown_out = {
     .usage = "TARGET",
     .summary = "slow and lossy, but alive: traffic, disks and processors at once",
     .preloads = true,
+    .filters = FAULT_FILTERS_TOO,
     .misses = brown_out_misses,
     .read = read_brown_out,
     .begin = begin_brown_out,
