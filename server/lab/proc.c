@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,6 +90,18 @@ int proc_signal(const struct proc *proc, int signal)
         r = -errno;
     close(fd);
     return err_new(r);
+}
+
+int proc_kill(const struct proc *proc, unsigned bound_ms)
+{
+    struct pollfd end = {.fd = proc->pid > 0 ? pidfd_open(proc->pid, 0) : -1, .events = POLLIN};
+    int r = end.fd < 0 ? err_new(-ESRCH) : proc_signal(proc, SIGKILL);
+
+    while (r == 0 && poll(&end, 1, (int)bound_ms) < 0 && errno == EINTR)
+        ;
+    if (end.fd >= 0)
+        close(end.fd);
+    return err_up(r);
 }
 
 void proc_each(void (*each)(void *context, pid_t pid), void *context)

@@ -28,6 +28,10 @@ enum proc_state proc_state(const struct proc *proc);
 /* Send a signal. -ESRCH: the process has gone. */
 int proc_signal(const struct proc *proc, int signal);
 
+/* Send SIGKILL, and wait at most so long for the end of the last thread. Only then are its locks
+ * and ports free; proc_state() tells of the first thread. -ESRCH: the process has gone. */
+int proc_kill(const struct proc *proc, unsigned bound_ms);
+
 /* Call each(context, pid) for every process in /proc. */
 void proc_each(void (*each)(void *context, pid_t pid), void *context);
 

@@ -18,7 +18,8 @@
 
 enum {
     STEP_MS = 1,
-    STEPS_MAX = 1000, /* While the kernel ends or stops a process. */
+    STEPS_MAX = 1000, /* While the kernel stops or continues a process. */
+    KILL_MS = 3000,   /* A thread may be waiting for the disk. */
 };
 
 /* A running process of a node. */
@@ -199,8 +200,6 @@ int supervisor_start(struct supervisor *supervisor, size_t node)
 static bool shows(enum proc_state state, int signal)
 {
     switch (signal) {
-    case SIGKILL:
-        return state == PROC_GONE;
     case SIGSTOP:
         return state != PROC_RUNNING;
     case SIGCONT:
@@ -214,7 +213,7 @@ int supervisor_signal(struct supervisor *supervisor, size_t node, int signal)
 {
     const struct timespec step = {.tv_nsec = STEP_MS * 1000000L};
     struct proc proc = supervisor->options.record->nodes[node];
-    int r = proc_signal(&proc, signal);
+    int r = signal == SIGKILL ? proc_kill(&proc, KILL_MS) : proc_signal(&proc, signal);
 
     if (r < 0)
         return err_up(r);

@@ -7,11 +7,9 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <time.h>
 
 #include "proto/base/err.h"
@@ -23,7 +21,7 @@
 #include "server/worker/release.h"
 #include "server/worker/session/worker_store.h"
 
-enum { AGO_S = 24 * 60 * 60, END_MS = 1000 };
+enum { AGO_S = 24 * 60 * 60 };
 
 static struct bytes bytes_of(const struct buffer *buffer)
 {
@@ -145,15 +143,6 @@ static int find_authority(const struct daemon *daemon, size_t node, struct autho
     return err_up(r);
 }
 
-/* Its ports and locks are free only when its last thread has ended. */
-static void kill_wholly(struct supervisor *supervisor, size_t node)
-{
-    scope(file_close) int process = pidfd_open(supervisor_pid(supervisor, node), 0);
-
-    if (supervisor_signal(supervisor, node, SIGKILL) == 0)
-        poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, END_MS);
-}
-
 static int expire(struct daemon *daemon, size_t node)
 {
     scope(text_free) char *dir = daemon_node_dir(daemon, node);
@@ -163,7 +152,7 @@ static int expire(struct daemon *daemon, size_t node)
 
     if (r < 0)
         return err_up(r);
-    kill_wholly(daemon->supervisor, node);
+    supervisor_signal(daemon->supervisor, node, SIGKILL);
     if (supervisor_pid(daemon->supervisor, node) > 0) /* It has just ended by itself. */
         return err_new(-ESRCH);
     r = daemon->layout->nodes[node].manager ? expire_manager(authority, dir)
