@@ -25,7 +25,12 @@ def test_a_second_up_beside_a_running_lab(lab):
 
 
 def test_status_as_json(lab):
-    status = lab.status()
+    def settled():
+        """A manager that is slow to answer has no role for that time."""
+        status = lab.status()
+        return status["leader"] and all(m["role"] in ("leader", "follower") for m in status["managers"]) and status
+
+    status = wait_until("all managers have their roles", settled, 20)
     assert status["endpoint"] == lab.endpoint
     assert status["leader"] in {m["name"] for m in status["managers"]}
     assert [m["name"] for m in status["managers"]] == ["m1", "m2", "m3"]
@@ -138,7 +143,7 @@ def test_up_returns_when_the_workers_are_back(fresh_lab):
     fresh_lab.up("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "hollow", "--latencies", "a-b=100ms")
     fresh_lab.cais("down")
     fresh_lab.up()
-    assert fresh_lab.status()["workers_awaited"] == 0
+    assert wait_until("a leader", lambda: (status := fresh_lab.status())["leader"] and status, 20)["workers_awaited"] == 0
 
 
 def test_help_of_every_verb():

@@ -46,7 +46,8 @@ def serve(lab, name, count, command, image="none"):
     ecs = lab.client()
     ecs.register_task_definition(family=name, containerDefinitions=[
         {"name": "main", "image": image, "memory": 64, "command": [str(word) for word in command]}])
-    ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count)
+    ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=count,
+                       tags=[{"key": "cais:lost-after", "value": "never"}])  # They outlast the stories that kill their workers.
 
     def running():
         tasks = [task for task in lab.tasks(service=name) if task.status == "RUNNING"]

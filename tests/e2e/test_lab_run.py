@@ -45,7 +45,7 @@ def test_a_leader_dies_and_everything_holds(run, tmp_path):
 
 def test_what_does_not_hold_is_told_and_the_rest_goes_on(run):
     done = run("managers 1; zones 1; workers 1\nservice web count 1\nwait until web running 1\n"
-               "fail-power w1\nexpect every task of web answers\nkill w1\nwait until web running 0\nexpect leader\n")
+               "run 1s; fail-power w1\nexpect every task of web answers\nkill w1\nwait until web running 0\nexpect leader\n")
     assert done.returncode == 1, done.stdout + done.stderr
     assert "3 held, 2 did not" in done.stdout
     assert "line 5, expect every task of web answers: task " in done.stdout
