@@ -250,9 +250,10 @@ static char *tell_dead(const char *dir, const char *node)
 }
 
 /* To join again it needs an empty directory, so the log is that of the same member. */
-static bool was_removed(const char *dir, const char *node)
+static bool was_removed(const char *dir, const char *node, bool is_manager)
 {
-    scope(text_free) char *line = last_logged(dir, node, " manager.removed ");
+    scope(text_free) char *line =
+        last_logged(dir, node, is_manager ? " manager.removed " : " worker was removed: ");
 
     return line != NULL;
 }
@@ -333,7 +334,7 @@ static void note_dead(const char *dir, const json_t *nodes, size_t count, struct
 
         if (strcmp(reply_text(node, "state"), "dead") != 0)
             continue;
-        if (was_removed(dir, name))
+        if (was_removed(dir, name, true))
             out->removed++;
         else
             out->failed = tell_dead(dir, name);
@@ -356,6 +357,19 @@ static void look(const char *dir, const struct layout *layout, struct progress *
     if (out->leads && !out->failed)
         ask_leader(dir, status, out);
     json_decref(status);
+}
+
+/* A worker that the operator has removed runs on, but is refused. */
+static bool have_arrived(const char *dir, const struct layout *layout,
+                         const struct progress *progress)
+{
+    size_t workers = layout->options.workers, count = heard_of(progress);
+
+    if (progress->started < workers)
+        return false;
+    for (size_t i = 0; i < workers && count < workers; i++)
+        count += was_removed(dir, layout->nodes[layout->manager_count + i].name, false);
+    return count >= workers;
 }
 
 static void start_more(const char *dir, const struct layout *layout, struct progress *progress)
@@ -395,7 +409,8 @@ char *ready_wait(const char *dir, const struct layout *layout)
 
         look(dir, layout, &progress);
         took_ms = now_ms() - began_ms;
-        if (progress.failed || (is_whole(layout, &progress) && heard_of(&progress) >= workers))
+        if (progress.failed ||
+            (is_whole(layout, &progress) && have_arrived(dir, layout, &progress)))
             break;
         start_more(dir, layout, &progress);
         if (heard_of(&progress) > most_heard) {

@@ -129,7 +129,7 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
     held, removed, _ = lab.followers()
     drained = ecs.list_container_instances(filter="attribute:ecs.availability-zone == us-east-1a")["containerInstanceArns"]
     ecs.update_container_instances_state(containerInstances=drained, status="DRAINING")
-    for order in ("zone fence us-east-1b", f"managers demote {held}", f"managers remove {removed}"):
+    for order in ("zone fence us-east-1b", "workers remove w3", f"managers demote {held}", f"managers remove {removed}"):
         # The leader refuses a change of members while it makes one of its own.
         wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0, 30)
     lab.cais("down")
