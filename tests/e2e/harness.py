@@ -39,13 +39,14 @@ def wait_until(what, condition, bound, every=0.1):
     bound *= PATIENCE
     until = time.monotonic() + bound
     while True:
+        is_last = time.monotonic() > until  # An answer from before a stall does not decide.
         try:
             last = condition()
             if last:
                 return last
         except NOT_YET as error:
             last = error
-        if time.monotonic() > until:
+        if is_last:
             raise AssertionError(f"not within {bound} s: {what}; last: {last!r}")
         time.sleep(every)
 
@@ -317,6 +318,10 @@ class Lab:
         """How many tasks each zone runs, in the order of ZONES."""
         where = [task.zone for task in (self.tasks() if tasks is None else tasks) if task.status == "RUNNING"]
         return tuple(where.count(zone) for zone in ZONES)
+
+    def output(self, task_id, name="main.stdout"):
+        """What a container on w1 has written. The worker moves that to ended/ some time after the task has stopped."""
+        return wait_until(f"the log {name}", lambda: [path.read_text() for path in self.directory.glob(f"w1/*/{task_id}/{name}.log")], 10)[0]
 
     def wait_serving(self, count, zones=None, bound=30):
         """Exactly `count` tasks, each RUNNING and answering, spread as asked: gives them."""

@@ -108,6 +108,7 @@ def refused(cluster, name, *more):
 
 def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     first, second = keys
+    cluster.more = ["--backup-schedule", "off"]  # One that fell due before the key is set would stay plain.
     cluster.three()
     fill(cluster, cluster.leader())
     texts = [SECRET, PARAMETER, VARIABLE, "PRIVATE KEY", *(line for name in THREE for line in private_keys(cluster, name))]

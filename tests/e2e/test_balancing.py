@@ -1,4 +1,5 @@
 """A service behind a load balancer: one command gives it an address, and no request fails whatever happens to its tasks."""
+import contextlib
 import os
 import signal
 import socket
@@ -121,7 +122,8 @@ def test_a_killed_haproxy_comes_back(lab, address):
     before = haproxies(lab)
     assert before
     for pid in before:
-        os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):  # A worker may have ended with its master.
+            os.kill(pid, signal.SIGKILL)
     wait_until("all nodes serve again", lambda: all(harness.fetch((host, address[1])) for host in nodes(lab)), 20)
     assert not set(before) & set(haproxies(lab))
     assert complete(lab, 3) == answering(address)

@@ -22,8 +22,8 @@ def cluster(tmp_path):
     made.end()
 
 
-def start_three(cluster, life=f"{LIFE_S}s"):
-    cluster.more = ["--certificate-life", life]
+def start_three(cluster, life=f"{LIFE_S}s", more=()):
+    cluster.more = ["--certificate-life", life, *more]
     cluster.bootstrap()
     cluster.join("m2", "b")
     cluster.join("m3", "c")
@@ -94,7 +94,7 @@ def start_worker(cluster, *more):
 
 
 def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
-    start_three(cluster)
+    start_three(cluster, more=("--election-timeout-ms", 1500))  # A busy machine is to cause no election.
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
     wait_connected(cluster)
     before = {name: (cluster.log(name), cluster.status(name)["term"]) for name in cluster.children}
@@ -117,8 +117,8 @@ def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
         cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
         harness.wait_until("it is heard", lambda: cluster.quiet(name).get("leader", 0) != 0, 20)
     for name in cluster.children:
-        files = {file.name for file in (cluster.path / name / "identity").iterdir()}
-        assert files == {"ca.pem", "current.pem"}
+        harness.wait_until("no draft stays", lambda: {file.name for file in (cluster.path / name / "identity").iterdir()} ==
+                           {"ca.pem", "current.pem"}, 10)
         assert "identity" not in cluster.log(name)
 
 
@@ -127,10 +127,11 @@ def test_those_of_ten_years_serve_on_and_are_replaced_once_they_are_to_live_for_
     ten_years = time.time() + 3649 * 86400
     assert all(cluster.status(name)["certificate_ends"] > ten_years for name in cluster.children)
     cluster.more = ["--certificate-life", "60s"]
-    for name in ("m2", "m3", "m1"):
+    for name in ("m1", "m2", "m3"):  # A leader with the old setting would sign for ten years again.
         cluster.kill(name)
+    for name in ("m1", "m2", "m3"):
         cluster.again(name)
-        cluster.leader()
+    cluster.leader()
     harness.wait_until("all are replaced", lambda: all(0 < cluster.status(name)["certificate_ends"] < time.time() + 61
                                                        for name in cluster.children), 40)
     assert all(renewals(cluster, name) == 1 for name in cluster.children)

@@ -90,7 +90,7 @@ def test_containers_have_what_their_definition_says(lab, tmp_path):
                 ls /dev/fuse; cat /proc/sys/net/core/somaxconn; ulimit -n; hostname; ps | grep -c 'docker-ini[t]'
                 stat -f -c %b /dev/shm; grep -E 'CapEff|NoNewPrivs|Seccomp:' /proc/self/status
                 echo more >/tmp/more"""
-    reader = "until test -e /tmp/more; do sleep 0.02; done; cat /tmp/more"
+    reader = "until test -s /tmp/more; do sleep 0.02; done; cat /tmp/more"
     image = container_images.make_image(tmp_path / "image", layers=[container_images.layer({"tmp/seed": "of the image\n"})])
     host = tmp_path / "host"
     host.mkdir()
@@ -111,9 +111,8 @@ def test_containers_have_what_their_definition_says(lab, tmp_path):
     task = Tasks(lab, image).wait(arns, "STOPPED")[0]
     assert task.raw["createdAt"] <= task.raw["pullStartedAt"] <= task.raw["pullStoppedAt"] <= task.raw["startedAt"]
     assert {c["imageDigest"] for c in task.raw["containers"]} == {container_images.digest_of(image)}
-    logs = lab.directory / "w1" / "tasks" / task.id
-    assert (logs / "other.stdout.log").read_text() == "more\n", task.raw
-    assert (logs / "main.stdout.log").read_text().split("\n") == [
+    assert lab.output(task.id, "other.stdout") == "more\n", task.raw
+    assert lab.output(task.id).split("\n") == [
         "1000", "of the image", "the machine's", "kept", "/dev/fuse", "99", "77", "quay", "1", "2304",
         "CapEff:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2", ""]
 
@@ -127,8 +126,7 @@ def test_the_layers_of_an_image_are_one_to_a_container(tasks, lab, tmp_path):
                  "mountPoints": [{"sourceVolume": "ours", "containerPath": "/volume"}]}
     tasks.ecs.register_task_definition(family="one", networkMode="none", containerDefinitions=[container], volumes=[{"name": "ours"}])
     task = tasks.wait([tasks.place()], "STOPPED")[0]
-    log = lab.directory / "w1" / "tasks" / task.id / "main.stdout.log"
-    assert log.read_text().split() == ["7", "8", "high", "low", "high", "low"], task.raw
+    assert lab.output(task.id).split() == ["7", "8", "high", "low", "high", "low"], task.raw
 
 
 def test_volumes_of_an_image_are_the_tasks(tasks, lab, tmp_path):
@@ -139,14 +137,13 @@ def test_volumes_of_an_image_are_the_tasks(tasks, lab, tmp_path):
     reader = {"name": "reader", **common, "volumesFrom": [{"sourceContainer": "writer"}],
               "command": ["sh", "-c", "until test -e /data/named/last; do sleep 0.02; done; cat /data/seed /data/more; ls /data/named /other"]}
     writer = {"name": "writer", **common, "readonlyRootFilesystem": True, "essential": False, "mountPoints": [{"sourceVolume": "v", "containerPath": "/data/named"}],
-              "command": ["sh", "-c", "echo more >/data/more && touch /other/too /data/named/last; touch /no"]}
+              "command": ["sh", "-c", "touch /no; echo more >/data/more && touch /other/too /data/named/last"]}
     tasks.ecs.register_task_definition(family="one", containerDefinitions=[reader, writer], volumes=[{"name": "v"}])
     task = tasks.wait([tasks.place()], "STOPPED")[0]
-    folder = lab.directory / "w1" / "tasks" / task.id
-    assert (folder / "reader.stdout.log").read_text().split("\n") == [
+    assert lab.output(task.id, "reader.stdout").split("\n") == [
         "of the image", "more", "/data/named:", "hidden", "last", "", "/other:", "too", ""], task.raw
-    assert "Read-only file system" in (folder / "writer.stderr.log").read_text()
-    wait_until("they are gone with the task", lambda: not (folder / "volumes").exists(), 10)
+    assert "Read-only file system" in lab.output(task.id, "writer.stderr")
+    wait_until("they are gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists(), 10)
 
 
 def test_containers_of_a_task_share_a_volume_in_memory(tasks, lab, image):
@@ -156,10 +153,9 @@ def test_containers_of_a_task_share_a_volume_in_memory(tasks, lab, image):
     memory = {"scope": "task", "driverOpts": {"type": "tmpfs", "device": "tmpfs", "o": "size=1m"}}
     tasks.ecs.register_task_definition(family="one", containerDefinitions=[reader, writer], volumes=[{"name": "v", "dockerVolumeConfiguration": memory}])
     task = tasks.wait([tasks.place()], "STOPPED")[0]
-    folder = lab.directory / "w1" / "tasks" / task.id
-    said = (folder / "reader.stdout.log").read_text().split()
+    said = lab.output(task.id, "reader.stdout").split()
     assert said[0] == "there" and said[2] == "1024" and said[-1] == "/v", task.raw
-    wait_until("it is gone with the task", lambda: not (folder / "volumes").exists(), 10)
+    wait_until("it is gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists(), 10)
     assert task.id not in pathlib.Path("/proc/self/mountinfo").read_text()
 
 
@@ -169,8 +165,7 @@ def test_variables_are_as_docker_has_them(tasks, lab, tmp_path):
     arns = tasks.run("echo $HOST $PORT $PORT_9102 $MINE $HOSTNAME $HOME $TERM", image=image, user="1000", pseudoTerminal=True,
                      environment=[{"name": "MINE", "value": "definition"}], portMappings=[{"containerPort": 9102}, {"containerPort": 3000}])
     task = tasks.wait(arns, "STOPPED")[0]
-    log = lab.directory / "w1" / "tasks" / task.id / "main.stdout.log"
-    assert log.read_text().split()[1:] == ["3000", "9102", "definition", os.uname().nodename, "/srv", "xterm"], task.raw
+    assert lab.output(task.id).split()[1:] == ["3000", "9102", "definition", os.uname().nodename, "/srv", "xterm"], task.raw
 
 
 def test_a_deployment_runs_one_image(tasks, lab, tmp_path):
@@ -237,9 +232,10 @@ def test_a_fork_bomb_is_contained(tasks, lab):
     tasks.stop(bomb)
 
 
-def test_who_does_not_want_to_stop_is_killed(tasks):
+def test_who_does_not_want_to_stop_is_killed(tasks, lab):
     deaf = tasks.run("trap '' TERM; echo; while :; do sleep 0.1; done", stopTimeout=2)
-    tasks.wait(deaf, "RUNNING")
+    task = tasks.wait(deaf, "RUNNING")[0]
+    wait_until("it has set its trap", lambda: lab.output(task.id), 20)
     task = tasks.stop(deaf)[0]
     assert task.raw["containers"][0]["exitCode"] == 137
     assert (task.raw["stoppedAt"] - task.stopping).total_seconds() >= 2

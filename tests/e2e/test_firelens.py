@@ -56,8 +56,7 @@ class Task:
         return wait_until(f"{name} has ended", ended, 30, every=0.02)
 
     def log(self, name):
-        """The worker moves it to ended/ some time after the task has stopped."""
-        return wait_until(f"the log {name}", lambda: [path.read_text() for path in self.lab.directory.glob(f"w1/*/{self.id}/{name}.log")], 10)[0]
+        return self.lab.output(self.id, name)
 
     def told_lost(self):
         notes = re.findall(r"^\[cais: (\d+) lines of this container did not reach the log router]$", self.log("app.stderr"), re.MULTILINE)

@@ -58,13 +58,16 @@ def test_a_paused_worker_is_replaced_and_then_obeys(lab):
     assert wait_until("the replaced ones are gone", lambda: no_strays(lab, known), 20)
 
 
-def test_a_worker_that_stands_still_for_a_moment_keeps_its_tasks(lab):
+def test_a_worker_that_stands_still_for_a_moment_keeps_its_tasks(lab, monkeypatch):
+    lab.down()
+    monkeypatch.setenv("CAIS_WORKER_LOST_MS", "6000")  # A pull is then held for 2 s, and is late after 3.
+    lab.up()
     lab.web(6)
     tasks = lab.wait_serving(6, zones=(2, 2, 2)) # Otherwise some go on to a zone whose workers came late.
     before = lab.identities(tasks)
     victim = worker_of(lab, tasks[0])
 
-    for still, then in ((2.0, 4.3), (2.0, 4.6), (2.0, 4.9)): # Shorter than a worker is waited for, that is 3 s.
+    for still, then in ((3.0, 6.3), (3.0, 6.9)):  # Together with the pull before, shorter than a worker is waited for.
         lab.cais("stop", victim)
         let_pass(still)
         lab.cais("cont", victim)

@@ -38,7 +38,7 @@ def users_of(arn):
 
 
 def log_of(lab, arn, container="main"):
-    return (lab.directory / "w1" / "tasks" / arn.rsplit("/", 1)[1] / f"{container}.stdout.log").read_text()
+    return lab.output(arn.rsplit("/", 1)[1], f"{container}.stdout")
 
 
 def test_root_in_a_container_is_nobody_on_the_machine_and_in_other_tasks(tasks):

@@ -1,5 +1,6 @@
 """A service follows its load: out while its tasks are busy, and back in when they are idle, though the leader dies."""
 import datetime
+import time
 from zoneinfo import ZoneInfo
 
 from harness import wait_until
@@ -21,10 +22,11 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     register(ecs, "sleep 600")
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=0)
     scaling.register_scalable_target(**WEB, MinCapacity=0, MaxCapacity=1)
-    soon = datetime.datetime.now(ZoneInfo("Asia/Tokyo")) + datetime.timedelta(seconds=2)
+    soon = datetime.datetime.now(ZoneInfo("Asia/Tokyo")) + datetime.timedelta(seconds=4)
     scaling.put_scheduled_action(**WEB, ScheduledActionName="soon", Schedule=f"at({soon:%Y-%m-%dT%H:%M:%S})",
                                  Timezone="Asia/Tokyo", ScalableTargetAction={"MinCapacity": 2, "MaxCapacity": 3})
     leader = lab.leader()
+    wait_until("it is almost due", lambda: soon.replace(microsecond=0).timestamp() - time.time() < 0.3, 10, every=0.02)
     lab.cais("kill", leader)
     wait_until("two tasks", lambda: lab.service()["runningCount"] == 2, 30)
     (target,) = scaling.describe_scalable_targets(ServiceNamespace="ecs")["ScalableTargets"]

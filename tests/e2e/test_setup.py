@@ -123,7 +123,7 @@ def test_a_machine_that_cannot_join_is_told_why_and_left_as_it_was(site):
     manager, worker = token(site, "manager"), token(site, "worker")
     for words, why in (
             (f"worker --runtime process --join 192.168.1.11 --token {revoked}", "this token was revoked"),
-            (f"worker --runtime process --join 192.168.1.11:9 --wait 1s --token {worker}", "connection refused"),
+            (f"worker --runtime process --join 192.168.1.11:9 --wait 3s --token {worker}", "connection refused"),
             (f"manager --join 192.168.1.11 --name b --token {manager}", "there is a manager called b already"),
             ("manager --address 192.168.1.99", "this machine has no such address"),
             (f"worker --join 192.168.1.11 --token {manager}", "not a worker's"),
