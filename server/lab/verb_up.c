@@ -635,8 +635,7 @@ int up_main(int argc, char **argv)
         "Start a lab: real managers and workers on loopback addresses, in zones of their own, "
         "every link between them through a fabric that can break it. Returns when a leader is "
         "elected, all managers have joined and all workers are connected. A lab that was taken "
-        "down "
-        "comes up as it was.",
+        "down comes up as it was.",
         NULL,
         NULL,
         NULL};
