@@ -198,7 +198,8 @@ START_TEST(a_plan_has_the_requests_from_its_beginning_to_its_end)
     uint64_t ended_us;
 
     load_follow(load, &(struct load_plan){200, LONG_MS, "/x"});
-    uv_sleep(_i ? 33 : 1);
+    if (_i > 0) /* Else the end comes before the load's thread has seen the plan. */
+        uv_sleep(33);
     tally = end(load, &ended_us);
     ck_assert_uint_gt(tally.count, 0);
     ck_assert_uint_eq(tally_sum(&tally, (struct tally_span){0, ended_us}).requests, tally.count);

@@ -376,6 +376,11 @@ uint64_t load_follow(struct load *load, const struct load_plan *plan)
     uint64_t from_us;
 
     uv_mutex_lock(&load->mutex);
+    while (load->wanted_us > 0) {
+        uv_mutex_unlock(&load->mutex);
+        uv_sleep(1);
+        uv_mutex_lock(&load->mutex);
+    }
     load->wanted = *plan;
     from_us = load->wanted_us = load_now_us(load) + 1;
     uv_mutex_unlock(&load->mutex);

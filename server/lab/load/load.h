@@ -45,7 +45,7 @@ int load_open(const struct load_options *options, struct load **out);
 void load_close(struct load *load, struct tally *out);
 
 /* Follow this plan from now on. Returns that time: the requests of earlier plans were due before
- * it, and this one's first is due then. */
+ * it, and this one's first is due then. Waits until the plan before has begun. */
 uint64_t load_follow(struct load *load, const struct load_plan *plan);
 
 /* The time, as the tally counts it. */
