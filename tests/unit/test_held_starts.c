@@ -14,21 +14,22 @@
 static const struct {
     const char *answer;
     const char *body, *problem; /* Both NULL: there has to be more. */
-    bool is_over;
+    bool is_over, may_pass;
 } rows[] = {
-    {"HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nA=1", "A=1", NULL, false},
-    {"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "", NULL, false},
-    {"HTTP/1.0 200 OK\r\n\r\nA=1", "A=1", NULL, true},
-    {"HTTP/1.0 200 OK\r\n\r\nA=1", NULL, NULL, false},
-    {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nA=1", NULL, NULL, false},
+    {"HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nA=1", "A=1", NULL, false, false},
+    {"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "", NULL, false, false},
+    {"HTTP/1.0 200 OK\r\n\r\nA=1", "A=1", NULL, true, false},
+    {"HTTP/1.0 200 OK\r\n\r\nA=1", NULL, NULL, false, false},
+    {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nA=1", NULL, NULL, false, false},
     {"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nA=1", NULL,
-     "the managers' API broke off its answer", true},
-    {"", NULL, "the managers' API broke off its answer", true},
+     "the managers' API broke off its answer", true, true},
+    {"", NULL, "the managers' API broke off its answer", true, true},
     {"HTTP/1.1 404 Not Found\r\n\r\n<Error><Code>NoSuchKey</Code><Message>There is none.</Message>",
-     NULL, "NoSuchKey: There is none.", true},
-    {"HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno", NULL, "the managers' API answers 500",
-     false},
-    {"nonsense\r\n\r\n", NULL, "the managers' API answers 0", true},
+     NULL, "NoSuchKey: There is none.", true, false},
+    {"HTTP/1.1 500 Oh\r\nContent-Length: 2\r\n\r\nno", NULL, "the managers' API answers 500", false,
+     true},
+    {"HTTP/1.1 501 No\r\n\r\n", NULL, "the managers' API answers 501", true, false},
+    {"nonsense\r\n\r\n", NULL, "the managers' API answers 0", true, false},
 };
 
 START_TEST(an_answer_is_complete_or_broken_off)
@@ -36,11 +37,12 @@ START_TEST(an_answer_is_complete_or_broken_off)
     struct buffer answer = {0};
     struct bytes body = {0};
     char *problem = NULL;
-    int r;
+    enum api_get_verdict verdict;
 
     buffer_append_text(&answer, rows[_i].answer);
-    r = api_get_judge(&answer, rows[_i].is_over, &body, &problem);
-    ck_assert_int_eq(r, !rows[_i].body && !rows[_i].problem);
+    verdict = api_get_judge(&answer, rows[_i].is_over, &body, &problem);
+    ck_assert_int_eq(verdict == API_GET_INCOMPLETE, !rows[_i].body && !rows[_i].problem);
+    ck_assert_int_eq(verdict == API_GET_AGAIN, rows[_i].may_pass);
     ck_assert_pstr_eq(problem, rows[_i].problem);
     if (rows[_i].body) {
         ck_assert_uint_eq(body.len, strlen(rows[_i].body));
@@ -188,6 +190,36 @@ START_TEST(a_task_starts_with_the_problem_if_there_is_no_file)
 }
 END_TEST
 
+#define NO_STORE "HTTP/1.1 503 No\r\nContent-Length: 17\r\n\r\n<Code>Away</Code>"
+
+START_TEST(a_store_that_is_away_is_asked_again)
+{
+    answer = NO_STORE;
+    ck_assert(take("arn:aws:s3:::b/a.env"));
+    loop_until(asked.len > 0);
+    answer = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nA=1";
+    loop_until(started);
+    ck_assert_str_eq(started, "A=1");
+    ck_assert_uint_eq(line_count, 2);
+}
+END_TEST
+
+static void keep_problem(void *context, struct bytes body, const char *problem)
+{
+    (void)context, (void)body;
+    started = mem_string(problem);
+}
+
+START_TEST(a_store_that_stays_away_is_given_up)
+{
+    answer = NO_STORE;
+    api_get_start(&loop, &(struct api_get_config){
+                             .api = api, .uri = "/", .timeout_ms = 500, .done = keep_problem});
+    loop_until(started);
+    ck_assert_uint_le(line_count, 3);
+}
+END_TEST
+
 START_TEST(nobody_waits_for_files_of_others)
 {
     ck_assert(!take("arn:aws:s3:::b/none.env"));
@@ -239,6 +271,8 @@ int main(void)
     tcase_add_loop_test(tc, an_answer_is_complete_or_broken_off, 0, sizeof rows / sizeof *rows);
     tcase_add_test(tc, a_task_starts_with_its_file);
     tcase_add_test(tc, a_task_starts_with_the_problem_if_there_is_no_file);
+    tcase_add_test(tc, a_store_that_is_away_is_asked_again);
+    tcase_add_test(tc, a_store_that_stays_away_is_given_up);
     tcase_add_test(tc, nobody_waits_for_files_of_others);
     tcase_add_test(tc, a_task_that_waits_can_be_told_to_stop);
     tcase_add_test(tc, a_few_files_are_fetched_at_once);

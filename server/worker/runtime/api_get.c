@@ -8,12 +8,22 @@
 #include "server/net/address.h"
 #include "server/net/stream.h"
 
-enum { HEAD_MOST = 16 << 10, CODE_MOST = 60, WORDS_MOST = 200 };
+enum {
+    HEAD_MOST = 16 << 10,
+    CODE_MOST = 60,
+    WORDS_MOST = 200,
+    PAUSE_FIRST_MS = 100, /* Between attempts; it doubles. */
+    PAUSE_MOST_MS = 2000,
+};
 
 struct api_get {
     struct api_get_config config; /* Without its texts. */
-    struct stream *stream;        /* NULL: it could not be opened. */
+    struct sockaddr_storage to;
+    struct buffer request; /* Empty: there is no way to the API. */
+    struct stream *stream; /* NULL: no attempt is under way. */
     uv_timer_t timer;
+    uint64_t until_ms; /* By the loop's clock. */
+    uint64_t pause_ms;
     struct buffer answer;
 };
 
@@ -50,7 +60,14 @@ static long length_of(const char *head, const char *end)
     return at && at < end ? strtol(at + strlen(name), NULL, 10) : -1;
 }
 
-int api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body, char **out_problem)
+/* The statuses at which AWS's SDKs try again. */
+static bool may_pass(long status)
+{
+    return status == 500 || (status >= 502 && status <= 504);
+}
+
+enum api_get_verdict api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body,
+                                   char **out_problem)
 {
     static const char gap[] = "\r\n\r\n";
     const char *head = buffer_text(answer), *end = strstr(head, gap);
@@ -60,10 +77,10 @@ int api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body, c
 
     if (!body || promised < 0 || len < (size_t)promised) {
         if (!is_over)
-            return 1;
+            return API_GET_INCOMPLETE;
         if (!body || promised >= 0) {
             *out_problem = mem_string("the managers' API broke off its answer");
-            return 0;
+            return API_GET_AGAIN;
         }
     }
     status = strncmp(head, "HTTP/1.", 7) == 0 ? strtol(head + strcspn(head, " "), NULL, 10) : 0;
@@ -71,25 +88,36 @@ int api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body, c
         *out_body = (struct bytes){body, promised >= 0 ? (size_t)promised : len};
     else
         *out_problem = describe(status, body);
-    return 0;
+    return may_pass(status) ? API_GET_AGAIN : API_GET_OVER;
 }
 
-/* ---- life */
+/* ---- the end */
+
+static void wipe(struct buffer *buffer)
+{
+    if (buffer->len)
+        explicit_bzero(buffer->base, buffer->len);
+    buffer_fini(buffer);
+}
 
 static void closed(uv_handle_t *timer)
 {
     struct api_get *get = timer->data;
 
-    if (get->answer.len)
-        explicit_bzero(get->answer.base, get->answer.len);
-    buffer_fini(&get->answer);
+    wipe(&get->request);
+    wipe(&get->answer);
     free(get);
+}
+
+static void hang_up(struct api_get *get)
+{
+    if (get->stream)
+        stream_close(steal(get->stream), NULL, NULL);
 }
 
 void api_get_cancel(struct api_get *get)
 {
-    if (get->stream)
-        stream_close(steal(get->stream), NULL, NULL);
+    hang_up(get);
     uv_close((uv_handle_t *)&get->timer, closed);
 }
 
@@ -99,13 +127,50 @@ static void finish(struct api_get *get, struct bytes body, const char *problem)
     api_get_cancel(get);
 }
 
+/* ---- attempts */
+
+static void attempt(struct api_get *get);
+
+static uint64_t left_ms(const struct api_get *get)
+{
+    uint64_t now_ms = uv_now(get->timer.loop);
+
+    return get->until_ms > now_ms ? get->until_ms - now_ms : 0;
+}
+
+static void pause_is_over(uv_timer_t *timer)
+{
+    attempt(timer->data);
+}
+
+/* Near the end of the time, this attempt's problem says more than that another was not answered. */
+static void try_again(struct api_get *get, const char *problem)
+{
+    if (left_ms(get) < 2 * get->pause_ms) {
+        finish(get, (struct bytes){0}, problem);
+        return;
+    }
+    hang_up(get);
+    wipe(&get->answer);
+    uv_timer_start(&get->timer, pause_is_over, get->pause_ms, 0);
+    get->pause_ms = 2 * get->pause_ms < PAUSE_MOST_MS ? 2 * get->pause_ms : PAUSE_MOST_MS;
+}
+
 static void judge(struct api_get *get, bool is_over)
 {
     scope(text_free) char *problem = NULL;
     struct bytes body = {0};
 
-    if (api_get_judge(&get->answer, is_over, &body, &problem) == 0)
+    switch (api_get_judge(&get->answer, is_over, &body, &problem)) {
+    case API_GET_OVER:
         finish(get, body, problem);
+        break;
+    case API_GET_AGAIN:
+        try_again(get, problem);
+        break;
+    case API_GET_INCOMPLETE:
+        break;
+    }
 }
 
 static void received(void *context, struct bytes bytes)
@@ -134,30 +199,30 @@ static void time_is_over(uv_timer_t *timer)
                        : "this worker has no way to the managers' API");
 }
 
-static void dial(uv_loop_t *loop, const struct api_get_config *config, struct api_get *get)
+static void attempt(struct api_get *get)
 {
-    const char *host = config->api ? strstr(config->api, "://") : NULL;
-    scope(buffer_fini) struct buffer request = {0};
-    struct sockaddr_storage to;
     const struct stream_connect_config stream = {
-        .to = &to, .owner = {.received = received, .ended = ended, .context = get}};
+        .to = &get->to, .owner = {.received = received, .ended = ended, .context = get}};
 
-    if (!host || address_parse(host + strlen("://"), &to, NULL) < 0 ||
-        stream_connect(loop, &stream, &get->stream) < 0)
-        return;
-    buffer_append_format(&request, "GET %s HTTP/1.0\r\nHost: cais\r\n\r\n", config->uri);
-    (void)stream_write_buffer(get->stream, &request); /* It is far below the limit. */
+    /* The request is far below a stream's limit. */
+    if (get->request.len && stream_connect(get->timer.loop, &stream, &get->stream) == 0)
+        (void)stream_write(get->stream, (struct bytes){get->request.base, get->request.len});
+    uv_timer_start(&get->timer, time_is_over, get->stream ? left_ms(get) : 0, 0);
 }
 
 struct api_get *api_get_start(uv_loop_t *loop, const struct api_get_config *config)
 {
+    const char *host = config->api ? strstr(config->api, "://") : NULL;
     struct api_get *get = mem_new(struct api_get);
 
     get->config = *config;
     get->config.api = get->config.uri = NULL;
+    get->until_ms = uv_now(loop) + config->timeout_ms;
+    get->pause_ms = PAUSE_FIRST_MS;
+    if (host && address_parse(host + strlen("://"), &get->to, NULL) >= 0)
+        buffer_append_format(&get->request, "GET %s HTTP/1.0\r\nHost: cais\r\n\r\n", config->uri);
     must_succeed(uv_timer_init(loop, &get->timer));
     get->timer.data = get;
-    dial(loop, config, get);
-    uv_timer_start(&get->timer, time_is_over, get->stream ? config->timeout_ms : 0, 0);
+    attempt(get);
     return get;
 }

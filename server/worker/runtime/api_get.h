@@ -1,5 +1,6 @@
 /*
- * One GET of the managers' API, the way that tasks' requests go (metadata/api_proxy.h).
+ * One GET of the managers' API, the way that tasks' requests go (metadata/api_proxy.h). After a
+ * failure that may pass, such as a manager's or the store's restart, it is tried again.
  */
 #pragma once
 
@@ -16,7 +17,7 @@ struct api_get_config {
     const char *api; /* http://ADDRESS:PORT of this machine, as in struct spec_source. */
     const char *uri; /* Path and query. */
     size_t max_bytes;
-    uint64_t timeout_ms;
+    uint64_t timeout_ms; /* For all attempts. */
 
     /* It is over; called once, from the loop. problem: what went wrong, for users, or NULL. Borrows
      * both. The request ends by itself then. */
@@ -30,6 +31,12 @@ struct api_get *api_get_start(uv_loop_t *loop, const struct api_get_config *conf
 /* done() is not called any more. Takes get; not from within done(), nor after it. */
 void api_get_cancel(struct api_get *get);
 
-/* An answer with status and body. Returns 0 when it is complete (is_over: no more comes), 1 if
- * there has to be more. Gives *out_problem if it is no success. */
-int api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body, char **out_problem);
+enum api_get_verdict {
+    API_GET_OVER,
+    API_GET_INCOMPLETE, /* There has to be more. */
+    API_GET_AGAIN,      /* A failure that may pass. */
+};
+
+/* An answer with status and body; is_over: no more comes. Gives *out_problem if it is a failure. */
+enum api_get_verdict api_get_judge(struct buffer *answer, bool is_over, struct bytes *out_body,
+                                   char **out_problem);
