@@ -3,6 +3,7 @@ import hashlib
 import hmac
 import http.client
 import io
+import json
 import os
 import pathlib
 import subprocess
@@ -117,6 +118,20 @@ def test_environment_files_come_from_the_store(lab, s3):
         task = environment_task(lab, "environment", role, key)
         assert task["stopCode"] == "TaskFailedToStart"
         assert task["stoppedReason"].startswith(f"ResourceInitializationError: environment file ready/{key}: {why}"), task
+
+
+def test_a_role_that_was_made_a_moment_ago_reads_its_file(lab, s3, tmp_path):
+    s3.put_object(Bucket="ready", Key="quick.env", Body=b"MENU=soup")
+    ecs, iam = lab.client(), lab.client(service="iam")
+    ecs.register_task_definition(family="quick", containerDefinitions=[{
+        "name": "web", "image": "x", "memory": 64, "command": ["/bin/sh", "-c", f"echo $MENU > {tmp_path}/$CAIS_TASK_ID"],
+        "environmentFiles": [{"type": "s3", "value": "arn:aws:s3:::ready/quick.env"}]}])
+    for name in ("first", "second", "third"):
+        role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps(roles.TRUST))["Role"]["Arn"]
+        iam.put_role_policy(RoleName=name, PolicyName="look", PolicyDocument=json.dumps(may_read("ready")))
+        (task,) = ecs.run_task(taskDefinition="quick", overrides={"executionRoleArn": role})["tasks"]
+        told = tmp_path / harness.Task(task).id
+        assert wait_until("it has run", told.read_text, 20) == "soup\n"  # A read of the API would have the manager commit.
 
 
 @test_firelens.pytestmark

@@ -1,4 +1,5 @@
 /* What three managers' cores promise together to those who call them (core_world.h). */
+#include "server/api/operator/tables.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
@@ -22,6 +23,33 @@ START_TEST(what_was_applied_is_visible_a_few_milliseconds_later)
     run(20);
     ck_assert(has_cluster(asker, "mine"));
     ck_assert(has_cluster(leader(), "mine"));
+}
+END_TEST
+
+static bool shows_key(struct server *server, const char *id)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    State__AccessKey *key;
+
+    ck_assert_int_eq(env_read(server->env, &txn), 0);
+    if (table_access_key(txn, id, &key) != 0)
+        return false;
+    state__access_key__free_unpacked(key, NULL);
+    return true;
+}
+
+START_TEST(who_may_do_what_is_visible_with_its_answer)
+{
+    Operator__CreateAccessKeyRequest request = OPERATOR__CREATE_ACCESS_KEY_REQUEST__INIT;
+    struct server *asker = follower();
+
+    request.name = "ann";
+    request.id = "AKIAAAAAAAAAAAAAAAAA";
+    request.secret = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
+    ask_operation(asker, operation_of_request(request.base.descriptor), &request);
+    ck_assert_ptr_null(asked.call.result->problem);
+    ck_assert(shows_key(asker, request.id));
+    ck_assert(shows_key(leader(), request.id));
 }
 END_TEST
 
@@ -263,6 +291,7 @@ int main(void)
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, a_write_to_any_manager_is_on_every_manager);
     tcase_add_test(tc, what_was_applied_is_visible_a_few_milliseconds_later);
+    tcase_add_test(tc, who_may_do_what_is_visible_with_its_answer);
     tcase_add_test(tc, a_follower_need_not_wait_for_a_heartbeat);
     tcase_add_test(tc, a_read_sees_every_acknowledged_write);
     tcase_add_test(tc, a_cut_leader_answers_no_read_and_no_write);

@@ -70,6 +70,8 @@ static int follow_changes(struct core *core, uint64_t index)
             r = core_take_level(core, core->changes.items[i].seq);
         if (core->changes.items[i].kind == CHANGE_DIFFERS)
             r = core_fatal_differs(core, index);
+        if (core->changes.items[i].kind == CHANGE_ACCESS)
+            core->reader_waits = true;
         if (r == 0)
             r = queues_changed(core, index, &core->changes.items[i]);
     }

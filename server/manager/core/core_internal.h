@@ -55,7 +55,7 @@ struct core {
     size_t kept_changes;    /* of so many records. */
     uint64_t room_at_ms;    /* When to look at how full the map is. */
     bool commit_wanted;     /* What was applied has to be durable before more is. */
-    bool reader_waits;      /* A read is answered in this turn, and what it asks for is in txn. */
+    bool reader_waits;      /* Other threads have to see what is in txn when this turn answers. */
     uint64_t now_ms;
     uint64_t wall_ms;
     struct list answered; /* Calls to be handed back after the commit. */
