@@ -118,6 +118,29 @@ def test_a_process_has_its_role(lab):
     ends_well(lab, run(lab, "plain"))
 
 
+# Keeps the answer from $1 in the file $2. Python would take longer to start than the leader takes to commit.
+QUICK_GET = r"""url=${1#http://}; host=${url%%/*}
+exec 3<>"/dev/tcp/${host%:*}/${host#*:}"
+printf 'GET /%s HTTP/1.0\r\nHost: %s\r\n\r\n' "${url#*/}" "$host" >&3
+cat <&3 >"$2.new" && mv "$2.new" "$2"
+"""
+ASKED_FIRST = {"credentials": ("$AWS_CONTAINER_CREDENTIALS_FULL_URI", "AccessKeyId"),
+               "protection": ("$ECS_AGENT_URI/task-protection/v1/state", "TASK_NOT_VALID")}  # It is known, and of no service.
+
+
+@pytest.mark.parametrize("name", ASKED_FIRST)
+def test_a_task_is_known_from_its_first_moment(lab, tmp_path, name):
+    url, wanted = ASKED_FIRST[name]
+    ecs = lab.client()
+    ecs.create_cluster()
+    ecs.register_task_definition(family=name, taskRoleArn=make_role(lab, name), containerDefinitions=[{
+        "name": "main", "image": "any", "memory": 64,
+        "command": ["/bin/bash", "-c", f'set -- "{url}" "{tmp_path}/$CAIS_TASK_ID"; {QUICK_GET}']}])
+    for _ in range(3):
+        told = tmp_path / ecs.run_task(taskDefinition=name)["tasks"][0]["taskArn"].rpartition("/")[2]
+        assert wanted in wait_until("it was answered", told.read_text, 20)  # A read of the API would have the leader commit.
+
+
 # Of docs/operations.md, whose tables are the program's: how requests to each service are signed, and name their operation.
 SERVICES = {
     "ECS": ("ecs", "AmazonEC2ContainerServiceV20141113."), "Secrets Manager": ("secretsmanager", "secretsmanager."),

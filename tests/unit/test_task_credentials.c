@@ -52,7 +52,7 @@ static void called(void *context, struct grpc_call *call, const char *path, stru
     if (short_lived)
         give_short(call);
     else
-        task_credentials_called(w.env, call, message);
+        task_credentials_called(w.env, call, message, true);
 }
 
 static void put_settings(void)

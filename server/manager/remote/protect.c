@@ -176,8 +176,8 @@ static const char *find(struct txn *txn, const Worker__ProtectRequest *asked, St
     return (*out)->service_seq == 0 ? "TASK_NOT_VALID" : NULL;
 }
 
-static void answer(struct ask_protect *protect, struct grpc_call *call,
-                   const Worker__ProtectRequest *asked)
+static bool answer(struct ask_protect *protect, struct grpc_call *call,
+                   const Worker__ProtectRequest *asked, bool is_last)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_record_free) State__Task *task = NULL;
@@ -185,6 +185,8 @@ static void answer(struct ask_protect *protect, struct grpc_call *call,
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     const char *failure = env_read(protect->env, &txn) < 0 ? "MISSING" : find(txn, asked, &task);
 
+    if (!task && !is_last)
+        return false;
     if (failure)
         reply_failure(call, failure);
     else if (table_task_status(txn, task->seq, &status) != 0 ||
@@ -194,22 +196,26 @@ static void answer(struct ask_protect *protect, struct grpc_call *call,
         begin_change(protect, call, asked, task->seq, cluster->name);
     else
         reply_until(call, status->protected_until_ms);
+    return true;
 }
 
-void ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message)
+bool ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message,
+                        bool is_last)
 {
     Worker__ProtectRequest *asked =
         worker__protect_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
+    bool is_taken = true;
 
     if (!asked)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
     else
-        answer(protect, call, asked);
+        is_taken = answer(protect, call, asked, is_last);
     if (asked)
         worker__protect_request__free_unpacked(asked, NULL);
+    return is_taken;
 }
 
 /* ---- life */

@@ -153,39 +153,46 @@ static int issue(const struct asker *asker, struct grpc_call *call)
     return 0;
 }
 
-static void answer(struct env *env, struct grpc_call *call, const Worker__CredentialsRequest *asked)
+static bool answer(struct env *env, struct grpc_call *call, const Worker__CredentialsRequest *asked,
+                   bool is_last)
 {
     scope(asker_fini) struct asker asker = {0};
     scope(text_free) char *why = NULL;
     int r = find(env, asked, &asker, &why);
 
+    if (r == TABLE_ABSENT && !asker.task && !is_last)
+        return false;
     if (r == 0)
         why = task_role_refusal(asker.settings, asker.role, asker.arn);
     if (why) {
         refuse(call, why);
-        return;
+        return true;
     }
     if (r == 0)
         r = issue(&asker, call);
     if (r == 0)
-        return;
+        return true;
     log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", asked->task_id,
               strerror(-r), err_trace());
     grpc_fail(call, GRPC_INTERNAL, "the manager could not read its state");
+    return true;
 }
 
-void task_credentials_called(struct env *env, struct grpc_call *call, struct bytes message)
+bool task_credentials_called(struct env *env, struct grpc_call *call, struct bytes message,
+                             bool is_last)
 {
     Worker__CredentialsRequest *asked =
         worker__credentials_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
+    bool is_taken = true;
 
     if (!asked)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
     else
-        answer(env, call, asked);
+        is_taken = answer(env, call, asked, is_last);
     if (asked)
         worker__credentials_request__free_unpacked(asked, NULL);
+    return is_taken;
 }
