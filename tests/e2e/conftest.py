@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 
 import pytest
@@ -10,6 +11,8 @@ import harness
 
 KEPT = pathlib.Path(os.environ.get("CAIS_LOGS", harness.ROOT / "build" / "test-logs")) / "e2e"
 KEPT_BYTES_MAX = 4 << 20
+TROUBLE = re.compile(r'^\S+Z \S+ (?:warning|error|info task\.stopped .*reason="[^"]).*', re.M)
+TROUBLES_TOLD = 10
 
 
 def pytest_configure():
@@ -17,11 +20,25 @@ def pytest_configure():
         pytest.exit(f"there is no {harness.CAIS}: build it first, or set CAIS", returncode=3)
 
 
+def last_troubles(item):
+    """The last warnings of a story's nodes, and why its tasks stopped. A service for CI may keep nothing but the output."""
+    labs = [value for value in item.funcargs.values() if isinstance(value, harness.Lab)]
+    logs = [log for lab in labs for log in lab.directory.glob("*/log")]
+    lines = []
+    for log in logs:
+        with contextlib.suppress(OSError):
+            lines += TROUBLE.findall(log.read_text(errors="replace"))
+    return "\n".join(sorted(lines)[-TROUBLES_TOLD:])
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     outcome = yield
-    if outcome.get_result().failed:
+    report = outcome.get_result()
+    if report.failed:
         item.parent.has_failed = True
+        if item.funcargs and (troubles := last_troubles(item)):
+            report.sections.append(("the lab's last troubles", troubles))
 
 
 def keep_logs(directory, name):
