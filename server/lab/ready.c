@@ -258,9 +258,17 @@ static bool was_removed(const char *dir, const char *node, bool is_manager)
     return line != NULL;
 }
 
-/* How many in a list of the leader's have this flag; 0 if it does not answer. */
-static size_t count_listed(const char *home, const char *operation, const char *list,
-                           const char *flag)
+/* Spare workers come and go, and so do nodes that a user has joined to the lab. */
+static bool is_lasting(const struct layout *layout, const char *name)
+{
+    size_t node;
+
+    return name && layout_find(layout, name, &node) == 0 && !layout->nodes[node].spare;
+}
+
+/* How many lasting nodes in a list of the leader's have this flag; 0 if it does not answer. */
+static size_t count_listed(const struct layout *layout, const char *home, const char *operation,
+                           const char *list, const char *flag)
 {
     json_t *request = json_object();
     struct client_answer answer = {0};
@@ -270,7 +278,8 @@ static size_t count_listed(const char *home, const char *operation, const char *
     if (client_operator(home, operation, request, ASK_MS, &answer) == 0) {
         json_array_foreach(json_object_get(answer.body, list), i, one)
         {
-            count += json_is_true(json_object_get(one, flag));
+            count += json_is_true(json_object_get(one, flag)) &&
+                     is_lasting(layout, reply_text(one, "name"));
         }
     }
     json_decref(request);
@@ -316,12 +325,13 @@ static size_t heard_of(const struct progress *progress)
     return progress->connected - MIN(progress->awaited, progress->connected);
 }
 
-static void ask_leader(const char *dir, const json_t *status, struct progress *out)
+static void ask_leader(const char *dir, const struct layout *layout, const json_t *status,
+                       struct progress *out)
 {
     scope(text_free) char *home = mem_format("%s/%s", dir, reply_text(status, "leader"));
 
-    out->held = count_listed(home, "ListManagers", "managers", "held");
-    out->connected = count_listed(home, "ListWorkers", "workers", "connected");
+    out->held = count_listed(layout, home, "ListManagers", "managers", "held");
+    out->connected = count_listed(layout, home, "ListWorkers", "workers", "connected");
     out->awaited = (size_t)reply_number(status, "workers_awaited");
 }
 
@@ -355,7 +365,7 @@ static void look(const char *dir, const struct layout *layout, struct progress *
     count_members(json_object_get(status, "managers"), out);
     out->leads = reply_text(status, "leader") != NULL;
     if (out->leads && !out->failed)
-        ask_leader(dir, status, out);
+        ask_leader(dir, layout, status, out);
     json_decref(status);
 }
 

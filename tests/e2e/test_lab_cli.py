@@ -139,8 +139,13 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
 
 
 def test_up_returns_when_the_workers_are_back(fresh_lab):
-    """The stored state calls them connected before any has started."""
-    fresh_lab.up("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "hollow", "--latencies", "a-b=100ms")
+    """The stored state calls them connected before any has started. A spare worker nearby does not stand for one far away."""
+    fresh_lab.up("--managers", "1", "--zones", "2", "--workers", "2", "--spare-workers", "1", "--runtime", "hollow",
+                 "--latencies", "a-b=100ms")
+    ecs = fresh_lab.client()
+    ecs.create_cluster()
+    fresh_lab.cais("capacity", "grow", "default", "own", "1")
+    wait_until("the spare worker has joined", lambda: len(ecs.list_container_instances()["containerInstanceArns"]) == 3, 20)
     fresh_lab.cais("down")
     fresh_lab.up()
     assert wait_until("a leader", lambda: (status := fresh_lab.status())["leader"] and status, 20)["workers_awaited"] == 0
