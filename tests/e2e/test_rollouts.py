@@ -72,7 +72,7 @@ def test_two_updates_in_a_row_end_with_the_second(lab):
 
 def test_terraform_finds_and_follows_the_deployment_of_its_update(lab):
     lab.web(3)
-    began = time.time()
+    began = time.time_ns() // 1_000_000 / 1000  # Times are kept in whole milliseconds.
     updated = call(lab, "UpdateService", service="web", forceNewDeployment=True)["service"]
     digits = next(d["id"] for d in updated["deployments"] if d["status"] == "PRIMARY").split("/")[1]
     listed = call(lab, "ListServiceDeployments", service="web", cluster="default", createdAt={"after": began})

@@ -53,6 +53,29 @@ START_TEST(who_may_do_what_is_visible_with_its_answer)
 }
 END_TEST
 
+/* Terraform looks for its deployment among those that were made after its call. */
+START_TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
+{
+    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+    const uint64_t came_ms = WALL_MS + now_ms + 30;
+    scope(txn_abort) struct txn *txn = NULL;
+    State__Cluster *cluster;
+
+    request.cluster_name = "late";
+    asked = (struct remote_listener){.call = {.operation = operation_named("CreateCluster"),
+                                              .write = true,
+                                              .request = &request.base,
+                                              .done = call_done,
+                                              .wall_ms = came_ms}};
+    core_submit(leader()->core, &asked.call);
+    run(100);
+    ck_assert_int_eq(env_read(leader()->env, &txn), 0);
+    ck_assert_int_eq(table_cluster_by_name(txn, "late", &cluster), 0);
+    ck_assert_uint_eq(cluster->created_ms, came_ms);
+    state__cluster__free_unpacked(cluster, NULL);
+}
+END_TEST
+
 START_TEST(a_follower_need_not_wait_for_a_heartbeat)
 {
     struct server *asker = follower();
@@ -292,6 +315,7 @@ int main(void)
     tcase_add_test(tc, a_write_to_any_manager_is_on_every_manager);
     tcase_add_test(tc, what_was_applied_is_visible_a_few_milliseconds_later);
     tcase_add_test(tc, who_may_do_what_is_visible_with_its_answer);
+    tcase_add_test(tc, a_call_that_comes_within_a_turn_makes_nothing_before_it_came);
     tcase_add_test(tc, a_follower_need_not_wait_for_a_heartbeat);
     tcase_add_test(tc, a_read_sees_every_acknowledged_write);
     tcase_add_test(tc, a_cut_leader_answers_no_read_and_no_write);

@@ -49,6 +49,8 @@ void calls_hand_back(struct core *core)
 void calls_add(struct core *core, struct call *call)
 {
     call->asked = NULL;
+    if (call->wall_ms > core->wall_ms) /* Nothing is made before it was asked for. */
+        core->wall_ms = call->wall_ms;
     if (polls_want(call)) {
         polls_add(core, call);
         return;

@@ -32,6 +32,7 @@
 #include "server/base/log.h"
 #include "server/manager/backups/backups.h"
 #include "server/manager/console/console.h"
+#include "server/manager/core_loop.h"
 #include "server/manager/http/asked.h"
 #include "server/manager/http/principals.h"
 #include "server/manager/http/protocol.h"
@@ -231,6 +232,7 @@ bool exchange_submit(struct exchange *exchange, const struct operation *operatio
                                   .collect = waiting_collect,
                                   .done = waiting_done,
                                   .is_abandoned = waiting_is_abandoned,
+                                  .wall_ms = core_loop_wall_ms(),
                                   .owner = api};
     list_init(&waiting->call.link);
     list_init(&waiting->link);
