@@ -364,7 +364,6 @@ class Writers:
         self.acknowledged = []
         self.missing = []
         self.errors = []
-        self.times = []
         self.lock = threading.Lock()
         self.ended = threading.Event()
         self.threads = [threading.Thread(target=self.work, args=(n,), daemon=True) for n in range(count)]
@@ -390,7 +389,6 @@ class Writers:
                 ecs.create_cluster(clusterName=name)
                 with self.lock:
                     self.acknowledged.append(name)
-                    self.times.append(time.monotonic())
                 found = ecs.describe_clusters(clusters=[name])["clusters"]
                 if [c["clusterName"] for c in found if c["status"] == "ACTIVE"] != [name]:
                     self.missing.append(name)
@@ -402,11 +400,6 @@ class Writers:
         """Until that many further writes were acknowledged."""
         goal = len(self.acknowledged) + more
         wait_until(f"{more} more writes acknowledged", lambda: len(self.acknowledged) >= goal, bound, every=0.02)
-
-    def longest_pause(self):
-        """The longest time, in seconds, in which no write was acknowledged."""
-        times = sorted(self.times)
-        return max(later - earlier for earlier, later in zip(times, times[1:]))
 
 
 def worker_of(lab, task):

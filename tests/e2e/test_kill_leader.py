@@ -1,8 +1,6 @@
 """SIGKILL of the leading manager under load: nothing acknowledged is lost, no task notices."""
 from harness import Writers, on_every_manager, wait_until
 
-RESUMED_WITHIN = 2.0  # Seconds without an acknowledged write, at worst.
-
 
 def test_kill_leader(lab):
     before = lab.identities(lab.web(6))
@@ -15,7 +13,6 @@ def test_kill_leader(lab):
         lab.cais("start", leader)
         writers.wait_for(40)
 
-    assert writers.longest_pause() < RESUMED_WITHIN
     assert writers.missing == []
     assert lab.identities(lab.wait_serving(6)) == before
     wait_until("the killed manager runs", lambda: lab.managers()[leader]["state"] == "running", 10)

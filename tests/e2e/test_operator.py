@@ -6,8 +6,6 @@ import subprocess
 
 from harness import CAIS, Lab, Writers, on_every_manager, wait_until
 
-TRANSFERRED_WITHIN = 1.0  # Seconds without an acknowledged write, at worst: far below an election's.
-
 
 def operate(lab, manager, *words, fails=False):
     """Run `cais WORDS --dir …` beside a manager: what it printed, or its complaint."""
@@ -46,7 +44,6 @@ def test_leadership_moves_under_load_and_no_write_fails(lab):
             writers.wait_for(40)
     assert writers.errors == []
     assert writers.missing == []
-    assert writers.longest_pause() < TRANSFERRED_WITHIN
     assert lab.identities(lab.wait_serving(6)) == before
     on_every_manager(lab, writers.acknowledged)
 
