@@ -40,7 +40,7 @@ static void took_confirmed(void *context, struct list *items)
         struct second_look *look = list_entry(link, struct second_look, read.link);
 
         list_remove(link);
-        if (look->read.outcome == CALL_DONE && !looks->closed)
+        if (look->read.outcome == CALL_DONE && !looks->closed && !grpc_call_is_gone(look->call))
             look->answer(look->context, look->call,
                          (struct bytes){look->message.base, look->message.len}, true);
         else

@@ -53,8 +53,8 @@ void grpc_server_close(struct grpc_server *server, void (*closed)(void *context)
 
 uint16_t grpc_server_port(const struct grpc_server *server);
 
-/* The identity in the client's certificate; NULL: it has none. Only from within called().
- * Borrows. */
+/* The identity in the client's certificate; NULL: it has none. Only from within called(), or while
+ * the call is not gone. Borrows. */
 const struct identity *grpc_call_peer(const struct grpc_call *call);
 
 /* Answer. Takes call, copies message. Dropped if the client has gone. */
