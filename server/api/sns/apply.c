@@ -143,6 +143,7 @@ static int drop(struct apply *a, const Sns__DeleteTopicRequest *request)
                 : TABLE_ABSENT;
 
     apply_answer(a, &response.base);
+    apply_changed(a, CHANGE_ACCESS, 0);
     if (r == 0)
         r = drop_subscriptions(a, topic->name);
     if (r == 0)

@@ -210,6 +210,7 @@ static int apply_delete(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     apply_changed(a, CHANGE_QUEUE, store.queue->id);
+    apply_changed(a, CHANGE_ACCESS, 0);
     r = table_del_queue(a->txn, store.queue->name);
     return r < 0 ? err_up(r) : err_up(abandon(&store));
 }
