@@ -190,11 +190,13 @@ START_TEST(a_task_starts_with_the_problem_if_there_is_no_file)
 }
 END_TEST
 
-#define NO_STORE "HTTP/1.1 503 No\r\nContent-Length: 17\r\n\r\n<Code>Away</Code>"
+static const char *const passing[] = {
+    "HTTP/1.1 503 No\r\nContent-Length: 17\r\n\r\n<Code>Away</Code>",
+    "HTTP/1.1 403 No\r\nContent-Length: 23\r\n\r\n<Code>NoRoleYet</Code>."};
 
-START_TEST(a_store_that_is_away_is_asked_again)
+START_TEST(a_failure_that_may_pass_is_not_the_end)
 {
-    answer = NO_STORE;
+    answer = passing[_i];
     ck_assert(take("arn:aws:s3:::b/a.env"));
     loop_until(asked.len > 0);
     answer = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nA=1";
@@ -212,11 +214,12 @@ static void keep_problem(void *context, struct bytes body, const char *problem)
 
 START_TEST(a_store_that_stays_away_is_given_up)
 {
-    answer = NO_STORE;
+    answer = passing[0];
     api_get_start(&loop, &(struct api_get_config){
-                             .api = api, .uri = "/", .timeout_ms = 500, .done = keep_problem});
+                             .api = api, .uri = "/", .timeout_ms = 2000, .done = keep_problem});
     loop_until(started);
-    ck_assert_uint_le(line_count, 3);
+    ck_assert_str_eq(started, "Away: ");
+    ck_assert_uint_le(line_count, 5); /* The pauses grow. */
 }
 END_TEST
 
@@ -267,11 +270,13 @@ int main(void)
 {
     TCase *tc = tcase_create("held_starts");
 
+    tcase_set_timeout(tc, 30);
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_loop_test(tc, an_answer_is_complete_or_broken_off, 0, sizeof rows / sizeof *rows);
     tcase_add_test(tc, a_task_starts_with_its_file);
     tcase_add_test(tc, a_task_starts_with_the_problem_if_there_is_no_file);
-    tcase_add_test(tc, a_store_that_is_away_is_asked_again);
+    tcase_add_loop_test(tc, a_failure_that_may_pass_is_not_the_end, 0,
+                        sizeof passing / sizeof *passing);
     tcase_add_test(tc, a_store_that_stays_away_is_given_up);
     tcase_add_test(tc, nobody_waits_for_files_of_others);
     tcase_add_test(tc, a_task_that_waits_can_be_told_to_stop);

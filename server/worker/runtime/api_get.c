@@ -14,6 +14,7 @@ enum {
     WORDS_MOST = 200,
     PAUSE_FIRST_MS = 100, /* Between attempts; it doubles. */
     PAUSE_MOST_MS = 2000,
+    SPREAD_MS = 1000, /* A new role or policy is at all managers within this time. */
 };
 
 struct api_get {
@@ -22,7 +23,8 @@ struct api_get {
     struct buffer request; /* Empty: there is no way to the API. */
     struct stream *stream; /* NULL: no attempt is under way. */
     uv_timer_t timer;
-    uint64_t until_ms; /* By the loop's clock. */
+    uint64_t began_ms; /* By the loop's clock, */
+    uint64_t tried_ms; /* as is the beginning of the last attempt. */
     uint64_t pause_ms;
     struct buffer answer;
 };
@@ -88,6 +90,8 @@ enum api_get_verdict api_get_judge(struct buffer *answer, bool is_over, struct b
         *out_body = (struct bytes){body, promised >= 0 ? (size_t)promised : len};
     else
         *out_problem = describe(status, body);
+    if (status == 403)
+        return API_GET_DENIED;
     return may_pass(status) ? API_GET_AGAIN : API_GET_OVER;
 }
 
@@ -133,9 +137,9 @@ static void attempt(struct api_get *get);
 
 static uint64_t left_ms(const struct api_get *get)
 {
-    uint64_t now_ms = uv_now(get->timer.loop);
+    uint64_t spent_ms = uv_now(get->timer.loop) - get->began_ms;
 
-    return get->until_ms > now_ms ? get->until_ms - now_ms : 0;
+    return get->config.timeout_ms > spent_ms ? get->config.timeout_ms - spent_ms : 0;
 }
 
 static void pause_is_over(uv_timer_t *timer)
@@ -160,17 +164,13 @@ static void judge(struct api_get *get, bool is_over)
 {
     scope(text_free) char *problem = NULL;
     struct bytes body = {0};
+    enum api_get_verdict verdict = api_get_judge(&get->answer, is_over, &body, &problem);
 
-    switch (api_get_judge(&get->answer, is_over, &body, &problem)) {
-    case API_GET_OVER:
-        finish(get, body, problem);
-        break;
-    case API_GET_AGAIN:
+    if (verdict == API_GET_AGAIN ||
+        (verdict == API_GET_DENIED && get->tried_ms - get->began_ms < SPREAD_MS))
         try_again(get, problem);
-        break;
-    case API_GET_INCOMPLETE:
-        break;
-    }
+    else if (verdict != API_GET_INCOMPLETE)
+        finish(get, body, problem);
 }
 
 static void received(void *context, struct bytes bytes)
@@ -204,6 +204,7 @@ static void attempt(struct api_get *get)
     const struct stream_connect_config stream = {
         .to = &get->to, .owner = {.received = received, .ended = ended, .context = get}};
 
+    get->tried_ms = uv_now(get->timer.loop);
     /* The request is far below a stream's limit. */
     if (get->request.len && stream_connect(get->timer.loop, &stream, &get->stream) == 0)
         (void)stream_write(get->stream, (struct bytes){get->request.base, get->request.len});
@@ -217,7 +218,7 @@ struct api_get *api_get_start(uv_loop_t *loop, const struct api_get_config *conf
 
     get->config = *config;
     get->config.api = get->config.uri = NULL;
-    get->until_ms = uv_now(loop) + config->timeout_ms;
+    get->began_ms = uv_now(loop);
     get->pause_ms = PAUSE_FIRST_MS;
     if (host && address_parse(host + strlen("://"), &get->to, NULL) >= 0)
         buffer_append_format(&get->request, "GET %s HTTP/1.0\r\nHost: cais\r\n\r\n", config->uri);

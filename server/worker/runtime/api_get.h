@@ -35,6 +35,7 @@ enum api_get_verdict {
     API_GET_OVER,
     API_GET_INCOMPLETE, /* There has to be more. */
     API_GET_AGAIN,      /* A failure that may pass. */
+    API_GET_DENIED,     /* The same, but only from a manager that is behind. */
 };
 
 /* An answer with status and body; is_over: no more comes. Gives *out_problem if it is a failure. */
