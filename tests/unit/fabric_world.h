@@ -81,6 +81,8 @@ static inline int call_from(struct in_addr from, size_t manager)
     struct sockaddr_in face = layout_face(layout, manager, PEERS);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
+    /* Or its TIME_WAIT would keep the port from the listeners of other tests. */
+    ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof source), 0);
     ck_assert(connect(fd, (struct sockaddr *)&face, sizeof face) == 0 || errno == EINPROGRESS);
     ck_assert_int_eq(poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, BOUND_MS), 1);

@@ -42,3 +42,9 @@ static void loop_tear_down(void)
         uv_timer_stop(&loop_step);                                                                 \
         ck_assert_msg(condition, "it did not come true: %s", #condition);                          \
     } while (0)
+
+/* How long the last loop_until() has waited. A stall of the machine counts as one step. */
+static inline unsigned loop_waited_ms(void)
+{
+    return (unsigned)loop_steps * LOOP_STEP_MS;
+}

@@ -239,6 +239,7 @@ START_TEST(the_map_grows_before_it_is_full)
 END_TEST
 
 static atomic_bool done;
+static pthread_barrier_t reading;
 
 static void *read_on(void *unused)
 {
@@ -251,7 +252,8 @@ static void *read_on(void *unused)
 
         ck_assert_int_eq(env_read(env, &txn), 0);
         value_of(txn, got);
-        read++;
+        if (read++ == 0)
+            pthread_barrier_wait(&reading);
     }
     return (void *)read;
 }
@@ -289,9 +291,11 @@ START_TEST(readers_read_on_while_it_is_exchanged_and_grown)
     void *count;
 
     atomic_store(&done, false);
+    ck_assert_int_eq(pthread_barrier_init(&reading, NULL, READERS + 1), 0);
     for (size_t i = 0; i < READERS; i++)
         ck_assert_int_eq(pthread_create(&readers[i], NULL, read_on, NULL), 0);
     ck_assert_int_eq(pthread_create(&looker, NULL, look_on, NULL), 0);
+    pthread_barrier_wait(&reading);
     for (int i = 0; i < ROUNDS; i++) {
         char value[12];
 
@@ -306,6 +310,7 @@ START_TEST(readers_read_on_while_it_is_exchanged_and_grown)
         ck_assert_int_gt((long)count, 0);
     }
     ck_assert_int_eq(pthread_join(looker, &count), 0);
+    pthread_barrier_destroy(&reading);
     expect(env, "more");
 }
 END_TEST

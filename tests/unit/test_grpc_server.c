@@ -1,4 +1,6 @@
 /* gRPC calls, from client to server and back (grpc_world.h). */
+#include <stdatomic.h>
+
 #include "tests/unit/grpc_world.h"
 
 static const struct bytes nothing = {"", 0};
@@ -49,7 +51,7 @@ START_TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
 {
     struct outcome outcome = {0};
 
-    call("/test.Echo/Hold", text("x"), SHORT_MS, &outcome);
+    call("/test.Echo/Hold", text("x"), 10 * SHORT_MS, &outcome);
     loop_until(outcome.done);
     ck_assert_int_eq(outcome.status, GRPC_DEADLINE_EXCEEDED);
     ck_assert_uint_eq(echo.held_count, 1);
@@ -60,23 +62,16 @@ START_TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
 }
 END_TEST
 
-/* A server in a thread of its own, which answers each call a while after it came. */
+/* A server in a thread of its own, which answers its first call when it is told to. */
 struct apart {
     uv_thread_t thread;
     uv_sem_t ready;
     uv_loop_t loop;
     uv_async_t stop;
-    uv_timer_t answer;
+    uv_sem_t may_answer;
+    atomic_bool is_called;
     struct grpc_server *server;
-    struct grpc_call *call;
 };
-
-static void apart_answers(uv_timer_t *timer)
-{
-    struct apart *apart = timer->data;
-
-    grpc_reply(apart->call, text("at last"));
-}
 
 static void apart_called(void *context, struct grpc_call *held, const char *path,
                          struct bytes message)
@@ -84,8 +79,9 @@ static void apart_called(void *context, struct grpc_call *held, const char *path
     struct apart *apart = context;
 
     (void)path, (void)message;
-    apart->call = held;
-    uv_timer_start(&apart->answer, apart_answers, 2 * SHORT_MS, 0);
+    if (!atomic_exchange(&apart->is_called, true))
+        uv_sem_wait(&apart->may_answer);
+    grpc_reply(held, text("at last"));
 }
 
 static void apart_stops(uv_async_t *async)
@@ -93,7 +89,6 @@ static void apart_stops(uv_async_t *async)
     struct apart *apart = async->data;
 
     grpc_server_close(apart->server, NULL, NULL);
-    uv_close((uv_handle_t *)&apart->answer, NULL);
     uv_close((uv_handle_t *)&apart->stop, NULL);
 }
 
@@ -105,9 +100,8 @@ static void apart_main(void *context)
 
     must_succeed(address_parse("127.0.0.1:0", &at, NULL));
     must_succeed(uv_loop_init(&apart->loop));
-    must_succeed(uv_timer_init(&apart->loop, &apart->answer));
     must_succeed(uv_async_init(&apart->loop, &apart->stop, apart_stops));
-    apart->answer.data = apart->stop.data = apart;
+    apart->stop.data = apart;
     must_succeed(grpc_server_open(&apart->loop, &config, &apart->server));
     uv_sem_post(&apart->ready);
     uv_run(&apart->loop, UV_RUN_DEFAULT);
@@ -117,21 +111,20 @@ static void apart_main(void *context)
 START_TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
 {
     struct outcome outcome = {0}, other = {0};
-    struct apart apart = {.call = NULL};
-    uint64_t sent_ms;
+    struct apart apart = {.server = NULL};
 
     ck_assert_int_eq(uv_sem_init(&apart.ready, 0), 0);
+    ck_assert_int_eq(uv_sem_init(&apart.may_answer, 0), 0);
     ck_assert_int_eq(uv_thread_create(&apart.thread, apart_main, &apart), 0);
     uv_sem_wait(&apart.ready);
     hang_up();
     address_set_port(&here, grpc_server_port(apart.server));
     dial(0);
-    call("/test.Echo/Hold", text("x"), 2 * SHORT_MS, &outcome);
-    sent_ms = uv_now(&loop) + SHORT_MS / 4;
-    loop_until(uv_now(&loop) >= sent_ms);
+    call("/test.Echo/Hold", text("x"), 15 * SHORT_MS, &outcome);
+    loop_until(atomic_load(&apart.is_called));
     ck_assert_int_eq(outcome.done, 0);
-    usleep(4 * SHORT_MS *
-           1000); /* As if stopped: meanwhile it is answered, and the time is over. */
+    uv_sem_post(&apart.may_answer);
+    uv_sleep(16 * SHORT_MS); /* As if stopped: meanwhile it is answered, and the time is over. */
     call("/test.Echo/Hold", text("x"), 3 * SHORT_MS, &other);
     loop_until(outcome.done);
     ck_assert_int_eq(outcome.status, GRPC_OK);
@@ -143,6 +136,7 @@ START_TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
     uv_async_send(&apart.stop);
     uv_thread_join(&apart.thread);
     uv_sem_destroy(&apart.ready);
+    uv_sem_destroy(&apart.may_answer);
 }
 END_TEST
 

@@ -270,7 +270,6 @@ int main(void)
 {
     TCase *tc = tcase_create("held_starts");
 
-    tcase_set_timeout(tc, 30);
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_loop_test(tc, an_answer_is_complete_or_broken_off, 0, sizeof rows / sizeof *rows);
     tcase_add_test(tc, a_task_starts_with_its_file);

@@ -296,7 +296,7 @@ START_TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
     ck_assert(!session_is_registered(session));
     fake_lead(&fakes[2], 2);
     loop_until(fakes[2].pull);
-    ck_assert_uint_lt(clock_steady_ms() - elected_ms, 500);
+    ck_assert_uint_lt(loop_waited_ms(), 500);
     ck_assert_str_eq(buffer_text(&terms), "1 2 ");
 }
 END_TEST
@@ -321,15 +321,13 @@ START_TEST(a_stopped_leader_is_left_out_although_the_others_name_it)
     char stopped[ADDRESS_TEXT];
     int fd = open_stopped(stopped);
     const char *addresses[] = {stopped, fakes[1].address};
-    uint64_t silent_ms;
 
     open_at(addresses, 2);
     snprintf(fakes[1].leader, sizeof fakes[1].leader, "%s", stopped);
     loop_until(fake_heard("m2 register, m2 register, m2 register")); /* Given up on the other. */
-    silent_ms = clock_steady_ms();
     fake_lead(&fakes[1], 1);
     loop_until(fakes[1].pull);
-    ck_assert_uint_lt(clock_steady_ms() - silent_ms, 500);
+    ck_assert_uint_lt(loop_waited_ms(), 500);
     close(fd);
 }
 END_TEST
@@ -346,7 +344,7 @@ START_TEST(a_leader_that_falls_silent_is_given_up)
     fake_lead(&fakes[1], 2);
     loop_until(fakes[1].pull);
     ck_assert_uint_ge(clock_steady_ms() - began_ms, FAKE_HEARTBEAT_MS);
-    ck_assert_uint_lt(clock_steady_ms() - began_ms, FAKE_HEARTBEAT_MS + PULL_MARGIN_MS + 1000);
+    ck_assert_uint_lt(loop_waited_ms(), FAKE_HEARTBEAT_MS + PULL_MARGIN_MS + 1000);
 }
 END_TEST
 

@@ -174,10 +174,10 @@ START_TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
     if (oci_find(installed) <= (size_t)_i)
         return;
     runtime = installed[_i];
-    spec =
-        spec_source("{'name':'main','image':'x','memory':32,'command':['sleep','60'],'healthCheck':"
-                    "{'command':['CMD-SHELL','[ -e /ill ] || { >/ill; exit 0; }; "
-                    "setsid sleep 4711 & sleep 4711 || exit 1']}}");
+    spec = spec_source(
+        "{'name':'main','image':'x','memory':32,'command':['sleep','60'],'healthCheck':"
+        "{'command':['CMD-SHELL','for n in 1 2 3; do [ -e /$n ] || { >/$n; exit 0; }; done; "
+        "setsid sleep 4711 & sleep 4711 || exit 1']}}");
     spec->containers[0]->health_check->interval_ms = 100;
     spec->containers[0]->health_check->timeout_ms = 700;
     spec->containers[0]->health_check->retries = 2;

@@ -96,8 +96,10 @@ START_TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
 {
     char *said;
 
-    bench_run_one("trap 'wait; echo parent; exit' TERM; (sleep 0.3; echo child) & echo ready; wait",
-                  60000);
+    bench_run_one(
+        "trap ': >told; wait; echo parent; exit' TERM; "
+        "(until [ -e told ]; do sleep 0.05; done; sleep 0.1; echo child) & echo ready; wait",
+        60000);
     free(bench_file("main.stdout.log"));
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     supervise__state__free_unpacked(bench_ended(), NULL);
