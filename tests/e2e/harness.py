@@ -71,6 +71,17 @@ def paths_below(directory):
     return [pathlib.Path(folder, name) for folder, folders, files in os.walk(directory) for name in folders + files]
 
 
+def read_below(directory, is_wanted=lambda path: True):
+    """path -> bytes, of files in a directory that is in use. If one is moved or goes meanwhile, all are read again."""
+    return wait_until(f"files in {directory} are read", lambda: {
+        path: path.read_bytes() for path in paths_below(directory) if is_wanted(path) and path.is_file()}, 10)
+
+
+def logs_below(directory):
+    """path -> text, of the logs of nodes, supervisors and containers."""
+    return {path: data.decode(errors="replace") for path, data in read_below(directory, lambda path: path.name.endswith("log")).items()}
+
+
 def free_port():
     """A port with its three successors unused, so that labs do not meet."""
     for port in range(24510, 32000, 10):

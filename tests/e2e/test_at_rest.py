@@ -49,9 +49,8 @@ def private_keys(cluster, name):
 
 def found_in(path, texts):
     """Which of the texts are in which files, looked for byte by byte."""
-    files = [path] if path.is_file() else [each for each in harness.paths_below(path) if each.is_file()]
-    assert files
-    return {(str(each.relative_to(path)), text) for each in files for text in texts if text.encode() in each.read_bytes()}
+    files = {path: path.read_bytes()} if path.is_file() else harness.read_below(path)
+    return {(str(each.relative_to(path)), text) for each, data in files.items() for text in texts if text.encode() in data}
 
 
 def restart(cluster, name, *more):

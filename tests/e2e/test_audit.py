@@ -147,12 +147,13 @@ def test_what_comes_later_is_followed(lab, tmp_path):
 def test_the_trail_keeps_to_its_size(one):
     one.bootstrap()
     one.leader()
-    ecs = one.client("m1")
+    ecs, trail = one.client("m1"), one.client("m1", service="cloudtrail")
     arn = ecs.create_cluster(clusterName="much")["cluster"]["clusterArn"]
     for number in range(120):
         tags = [{"key": f"{key:02}", "value": f"{number:04}" * 60} for key in range(45)]
         ecs.tag_resource(resourceArn=arn, tags=tags)
-    newest, = one.client("m1", service="cloudtrail").lookup_events(MaxResults=1)["Events"]
+        if number % 5 == 4:  # A look waits for the writer, whose queue holds ten such records.
+            newest, = trail.lookup_events(MaxResults=1)["Events"]
     assert newest["EventName"] == "TagResource" and "01190119" in newest["CloudTrailEvent"]
     files = files_of(one.path)
     assert len(files) > 2 and files[0].name != "events-000001.jsonl"

@@ -65,8 +65,8 @@ def test_its_key_is_in_no_log_and_no_dump(lab, files):
     arn = import_certificate(lab, files)
     lines = (files / "key.pem").read_text().splitlines()[1:-1]
     forms = (lines[5], lines[5].encode().hex(), base64.b64encode((files / "key.pem").read_bytes()).decode()[400:440])
-    for log in (each for each in harness.paths_below(lab.directory) if each.suffix == ".log"):
-        assert not any(form in log.read_text(errors="replace") for form in forms), log
+    for log, text in harness.logs_below(lab.directory).items():
+        assert not any(form in text for form in forms), log
     for name in lab.managers():
         def dumped(name=name):
             dump = lab.verb("storage", "check", lab.directory / name, "--dump").stdout

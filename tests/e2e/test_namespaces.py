@@ -32,7 +32,7 @@ def tasks(lab, image):  # noqa: F811
 
 def users_of(arn):
     """On the machine, of the processes of a task."""
-    pids = [pid for pid, _ in harness.processes_of_tasks()[arn.rsplit("/", 1)[1]]]
+    pids = [pid for pid, _ in harness.wait_until("its processes", lambda: harness.processes_of_tasks().get(arn.rsplit("/", 1)[1]), 10)]
     lines = [line for pid in pids for line in open(f"/proc/{pid}/status", encoding="utf-8") if line.startswith("Uid:")]
     return {int(line.split()[1]) for line in lines}
 

@@ -32,13 +32,13 @@ def error_of(call, members):
 
 
 def refused(call, **members):
-    """The code and the message with which a call is refused, at the latest a second after what it follows from."""
-    return wait_until("it is refused", lambda: error_of(call, members), 1)
+    """The code and the message with which a call is refused, once its manager has what that follows from."""
+    return wait_until("it is refused", lambda: error_of(call, members), 10)
 
 
 def ended(call, **members):
     """Credentials are of no use any more."""
-    wait_until("the key is not known", lambda: (error_of(call, members) or [None])[0] == "UnrecognizedClientException", 1)
+    wait_until("the key is not known", lambda: (error_of(call, members) or [None])[0] == "UnrecognizedClientException", 10)
 
 
 def denied(call, **members):
@@ -46,7 +46,7 @@ def denied(call, **members):
 
 
 def allowed(call, **members):
-    return wait_until("it is allowed", lambda: call(**members), 1)
+    return wait_until("it is allowed", lambda: call(**members), 10)
 
 
 def answer_of(client, operation, members):

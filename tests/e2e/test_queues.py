@@ -98,7 +98,7 @@ def test_a_topic_delivers_to_queues_that_allow_it(lab):
 
 
 def logs_of(lab):
-    return "".join(path.read_text(errors="replace") for path in harness.paths_below(lab.directory) if path.name.endswith("log") and path.is_file())
+    return "".join(harness.logs_below(lab.directory).values())
 
 
 def test_a_forgotten_queue_says_so_before_it_is_full(lab):

@@ -142,8 +142,8 @@ def test_values_are_in_no_log_no_dump_and_no_metric(lab):
     ecs = register(lab, "hidden", "hidden")
     task = Task(ecs.run_task(taskDefinition="hidden")["tasks"][0])
     wait_until("it has told", lambda: told_by(lab, task), 20)
-    for log in [*(each for each in harness.paths_below(lab.directory) if each.suffix == ".log"), *lab.directory.glob("*/log")]:
-        assert value not in log.read_text(errors="replace"), log
+    for log, text in harness.logs_below(lab.directory).items():
+        assert value not in text, log
     assert value not in json.dumps(ecs.describe_tasks(tasks=[task.arn]), default=str)
     for name, manager in lab.managers().items():
         with urllib.request.urlopen(f"http://{manager['api']}/metrics", timeout=10) as metrics:

@@ -75,6 +75,8 @@ def knock(ports):
             raise AssertionError(f"{host}:{port} is open")
 
 def go_on():
+    client("ecs").list_clusters()
+    print("has credentials", flush=True)
     # Each round is a program that begins anew: it asks its worker for credentials, and the API for clusters.
     while not any(arn.endswith("/enough") for arn in client("ecs").list_clusters()["clusterArns"]):
         pass
@@ -182,7 +184,7 @@ def test_a_task_goes_on_while_the_leader_is_killed(lab):
     ecs.create_cluster()
     register(lab, "lasting", make_role(lab, "lasting"), "go_on()")
     arn = run(lab, "lasting")
-    wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING", 30)
+    wait_until("its worker keeps credentials", lambda: "has credentials" in lab.verb("logs", "--dir", lab.directory, arn).stdout, 30)
     for _ in range(2):
         leader, others = lab.leader(), lab.followers()
         lab.cais("kill", leader)
