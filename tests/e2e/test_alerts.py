@@ -90,7 +90,9 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
                           f"cais_service_tasks_running{WEB}": 1, "cais_deployments_failed": 1})
 
     leader = cluster.leader()
-    shows(cluster, leader, {'cais_managers_reachable{role="voter"}': 3, "cais_workers_measured": 1})
+    shows(cluster, leader, {'cais_managers_reachable{role="voter"}': 3})
+    # The killed worker counts too for a while, if it has lived to its first report.
+    wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"), 20)
     there = set(re.findall(r"(?m)^cais_\w+", page(cluster, leader)))
     assert set(re.findall(r"cais_\w+", RULES)) <= there
     for name in cluster.children:

@@ -57,7 +57,7 @@ def test_writes_beyond_the_limit_are_refused_and_a_larger_one_helps(managers):
     taken, error = fill(managers.client("m1", timeout=15))
     assert_refused(error)
     assert taken > 50
-    assert revisions(managers.client("m1", stale=True, timeout=15)) >= min(taken, 100)
+    harness.wait_until("it shows what it took", lambda: revisions(managers.client("m1", stale=True, timeout=15)) >= min(taken, 100), 10)
     assert managers.children["m1"].poll() is None and managers.children["m1"].pid == pid
     assert "core.map_full" in managers.log("m1") and f"limit_mb={LIMIT_MB}" in managers.log("m1")
     restart(managers, "--map-mb", 4 * LIMIT_MB)
