@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
+#include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unsupported.h"
 #include "proto/wire/rest.h"
@@ -307,4 +308,21 @@ int validate_request(const ProtobufCMessage *request, Command__Problem **out_pro
         check.problem->code = unsupported_code(request->descriptor);
     *out_problem = check.problem;
     return check.no_id ? VALIDATE_NO_ID : VALIDATE_REFUSED;
+}
+
+/* EC2's DeleteTags takes all tags if it names none. */
+bool operation_changes_tags(const struct operation *operation, const ProtobufCMessage *request)
+{
+    static const char *const names[] = {"tags", "tag_keys", "tag_specification", "initial_tags"};
+
+    if (!operation_writes(operation))
+        return false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const ProtobufCFieldDescriptor *field =
+            protobuf_c_message_descriptor_get_field_by_name(request->descriptor, names[i]);
+
+        if (field && message_has(request, field))
+            return true;
+    }
+    return strstr(operation->name, "Tags") != NULL;
 }

@@ -126,6 +126,17 @@ def test_changes_hold_at_every_manager_within_a_second(lab):
         wait_until("the group's policy counts", client.list_clusters, 1)
 
 
+def test_a_tag_counts_at_once_at_the_manager_that_took_it(lab):
+    api = lab.managers()[lab.followers()[0]]["api"]
+    key = user(lab, "emil", allow(["ecs:DescribeClusters"], Condition={"StringNotEquals": {"aws:ResourceTag/kept": "close"}}))
+    ecs, emil = lab.client(api), As(f"http://{api}", key).client("ecs")
+    for name in ("one", "two", "three"):
+        arn = ecs.create_cluster(clusterName=name, tags=[{"key": "kept", "value": "close"}])["cluster"]["clusterArn"]
+        assert error_of(emil.describe_clusters, {"clusters": [name]})
+        ecs.untag_resource(resourceArn=arn, tagKeys=["kept"])
+        assert not error_of(emil.describe_clusters, {"clusters": [name]})
+
+
 def test_a_role_is_assumed_by_whom_it_trusts(lab):
     iam = lab.client(service="iam")
     role = f"arn:aws:iam::{ACCOUNT}:role/deployer"

@@ -26,6 +26,18 @@ START_TEST(what_was_applied_is_visible_a_few_milliseconds_later)
 }
 END_TEST
 
+START_TEST(a_new_cluster_shows_its_settings_with_its_first_answer)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    State__Settings *settings;
+
+    create_cluster(leader(), "first");
+    ck_assert_int_eq(env_read(leader()->env, &txn), 0);
+    ck_assert_int_eq(table_settings(txn, &settings), 0);
+    state__settings__free_unpacked(settings, NULL);
+}
+END_TEST
+
 static bool shows_key(struct server *server, const char *id)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -314,6 +326,7 @@ int main(void)
     tcase_add_checked_fixture(tc, set_up, tear_down);
     tcase_add_test(tc, a_write_to_any_manager_is_on_every_manager);
     tcase_add_test(tc, what_was_applied_is_visible_a_few_milliseconds_later);
+    tcase_add_test(tc, a_new_cluster_shows_its_settings_with_its_first_answer);
     tcase_add_test(tc, who_may_do_what_is_visible_with_its_answer);
     tcase_add_test(tc, a_call_that_comes_within_a_turn_makes_nothing_before_it_came);
     tcase_add_test(tc, a_follower_need_not_wait_for_a_heartbeat);

@@ -42,6 +42,7 @@ struct call {
     /* Of an operation that polls, on the core's thread: has its client gone? May be NULL. */
     bool (*is_abandoned)(struct call *call);
     bool in_turn; /* A read for the core itself, which needs no commit to see what was applied. */
+    bool changes_tags; /* Policies go by them: other threads see this write when it is done. */
     uint64_t wall_ms;  /* When it came, which may be after its turn has begun; 0: no matter. */
     const void *owner; /* Who wants to hear of is_followed; NULL: nobody. */
 

@@ -7,7 +7,8 @@
  *     from it at once: a crash loses the tables' newest state, and applying makes the same again.
  * S3  Other threads see what was committed, and only that: a read that was promised an index is
  *     handed back when it is visible, and what they see never goes back, not even over a crash.
- *     They judge callers without such a promise, so a CHANGE_ACCESS is committed in its own turn.
+ *     They judge callers without such a promise, so changes of access, of tags and of the level
+ *     are committed in their own turn.
  *
  * So a turn keeps its transaction open for the next one. That saves a commit for each write, and
  * bounds what S3 hides by keep_until_ms() and KEEP_ENTRIES. A journal that is full asks for a
