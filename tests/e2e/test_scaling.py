@@ -33,6 +33,7 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     assert (target["MinCapacity"], target["MaxCapacity"]) == (2, 3)
     lab.cais("start", leader)
     ecs.delete_service(service="web", force=True)
+    wait_until("its name is free", lambda: lab.service()["status"] == "INACTIVE", 30)
 
 
 def test_a_service_follows_its_load_though_the_leader_dies(lab):
