@@ -185,7 +185,7 @@ static bool answer(struct ask_protect *protect, struct grpc_call *call,
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     const char *failure = env_read(protect->env, &txn) < 0 ? "MISSING" : find(txn, asked, &task);
 
-    if (!task && !is_last)
+    if (failure && strcmp(failure, "MISSING") == 0 && !is_last)
         return false;
     if (failure)
         reply_failure(call, failure);
