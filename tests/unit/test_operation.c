@@ -247,6 +247,23 @@ START_TEST(a_request_names_the_first_operation_that_takes_it)
 }
 END_TEST
 
+START_TEST(a_task_gets_tags_by_a_list_or_by_inheritance)
+{
+    const struct operation *run_task = operation_named("RunTask");
+    Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
+    Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
+
+    request.tags = tags;
+    ck_assert(!operation_changes_tags(run_task, &request.base)); /* An empty list. */
+    request.n_tags = 1;
+    ck_assert(operation_changes_tags(run_task, &request.base));
+    request.n_tags = 0;
+    request.has_propagate_tags = true;
+    request.propagate_tags = ECS__PROPAGATE_TAGS__VALUE__TASK_DEFINITION;
+    ck_assert(operation_changes_tags(run_task, &request.base));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("operation");
@@ -258,6 +275,7 @@ int main(void)
     tcase_add_test(tc, what_is_not_served_is_not_found);
     tcase_add_test(tc, an_api_has_its_own_names_of_errors);
     tcase_add_test(tc, clients_of_forms_may_have_other_codes);
+    tcase_add_test(tc, a_task_gets_tags_by_a_list_or_by_inheritance);
     tcase_add_test(tc, the_document_has_them_all);
     return run_cases("manager", tc);
 }
