@@ -161,11 +161,6 @@ class Lint(unittest.TestCase):
                 (root / file).write_text(content)
             return "\n".join(schema.complaints(root))
 
-    def test_a_crowded_folder_is_noticed(self):
-        paths = [f"server/a/{number}.c" for number in range(tidy.FILES_MAX)]
-        self.assertEqual(list(tidy.crowded([*paths, "server/a/b/c.c", "server/a/d.md"])), [])
-        self.assertEqual([folder for folder, _, _ in tidy.crowded([*paths, "server/a/b.h"])], ["server/a"])
-
     def test_every_banned_call_is_noticed(self):
         for name in tidy.BANNED:
             with self.subTest(name=name):

@@ -5,14 +5,11 @@ Usage: tidy.py [ROOT]. Run by ctest. Exits 1 and names every line that breaks a 
 tests/lint/test_lint.py shows each rule firing.
 """
 import ast
-import collections
 import pathlib
 import re
 import sys
-from collections.abc import Iterable, Iterator
 
 LINES_MAX = 900
-FILES_MAX = 35
 SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 # call -> what to use; the second element names the folders where it is right.
 BANNED = {
@@ -260,13 +257,6 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-def crowded(paths: Iterable[str]) -> Iterator[tuple[str, int, str]]:
-    sources = (path for path in paths if re.fullmatch(r"(proto|scheduler|server|storage)/.*\.(c|h|proto)", path))
-    for folder, count in collections.Counter(path.rpartition("/")[0] for path in sources).items():
-        if count > FILES_MAX:
-            yield folder, 1, f"{count} source files: give some a folder of their own (limit {FILES_MAX})"
-
-
 C_RULES = (banned_calls, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose)
 
@@ -292,7 +282,7 @@ def complaints(root):
                 yield f"{path}:{number}: {why}"
     python = {path: text for path, text in texts.items() if path.endswith(".py")}
     together = (c_tests_assert(texts), py_tests_assert(python), events_listed(texts), links_lead(root, texts),
-                files_named(texts), decisions_listed(texts), crowded(texts))
+                files_named(texts), decisions_listed(texts))
     for path, number, why in (found for rule in together for found in rule):
         yield f"{path}:{number}: {why}"
 
