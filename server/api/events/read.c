@@ -11,7 +11,7 @@ static int find_bus(struct render *render, const char *bus)
     return bus_is_default(bus)
                ? 0
                : render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, BUS_ABSENT,
-                               bus);
+                               text_or(bus, ""));
 }
 
 static int find_rule(struct render *render, const char *bus, const char *name,
