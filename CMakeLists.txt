@@ -4,8 +4,8 @@ project(cais VERSION 0.2.0 LANGUAGES C)
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON) # Linux, GNU C: cleanup, pidfd, signalfd.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 include(cmake/options.cmake)
+include(cmake/precompiled.cmake)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
@@ -58,11 +58,13 @@ foreach(file ${SCHEMA_FILES})
 endforeach()
 add_custom_command(
     OUTPUT ${SCHEMA_SOURCES} ${SCHEMA_HEADERS}
-    COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/generated/proto
-    COMMAND ${PROTOC_C} --c_out=${PROJECT_BINARY_DIR}/generated/proto -I ${PROJECT_SOURCE_DIR}/proto -I ${PROJECT_SOURCE_DIR}/proto/aws ${SCHEMA_NAMES}
-    DEPENDS ${SCHEMA_FILES}
+    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/cmake/schema.py ${PROTOC_C} ${PROJECT_BINARY_DIR}/generated/proto
+            -I ${PROJECT_SOURCE_DIR}/proto -I ${PROJECT_SOURCE_DIR}/proto/aws ${SCHEMA_NAMES}
+    DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/cmake/schema.py
+    COMMENT "Generating the schema"
     VERBATIM)
 add_library(schema STATIC ${SCHEMA_SOURCES})
+target_include_directories(schema PRIVATE ${PROJECT_SOURCE_DIR})
 target_include_directories(schema SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated ${PROJECT_BINARY_DIR}/generated/proto)
 target_link_libraries(schema PUBLIC PkgConfig::PROTOBUF_C)
 target_compile_options(schema PRIVATE -w)
@@ -99,6 +101,15 @@ layer(lab server/lab worker cli net base proto PkgConfig::UV PkgConfig::MICROHTT
 include(cmake/console.cmake)
 include(cmake/preload.cmake)
 layer(setup server/setup manager worker lab cli)
+
+precompiled(schema_precompiled)
+foreach(layer api manager worker lab setup)
+    target_link_libraries(${layer} PRIVATE schema_precompiled)
+endforeach()
+
+# Only these files get the version, so that a new one does not recompile the others.
+set_source_files_properties(proto/level/version.c server/manager/prometheus/receiver.c server/net/grpc/grpc_client.c
+    PROPERTIES COMPILE_DEFINITIONS CAIS_VERSION="${PROJECT_VERSION}")
 
 if(EXISTS ${PROJECT_SOURCE_DIR}/server/main.c)
     set(version ${PROJECT_BINARY_DIR}/generated/version.c)

@@ -1,13 +1,26 @@
 # Flags for all of our own code, as the interface library `house`.
 add_library(house INTERFACE)
 target_include_directories(house INTERFACE ${PROJECT_SOURCE_DIR}) # One root: every include names its layer.
-target_compile_definitions(house INTERFACE _GNU_SOURCE CAIS_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(house INTERFACE _GNU_SOURCE)
 target_compile_options(house INTERFACE
     -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wformat=2
     -Werror=format-security -Wimplicit-fallthrough -fno-strict-aliasing -fno-omit-frame-pointer)
 
 if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
     target_compile_options(house INTERFACE -Wno-string-conversion) # must(!"what cannot be") says it in words.
+endif()
+
+# File names in messages and debug information are relative to the source root, so objects do not depend on where the
+# checkout is. ccache passes the sources to the compiler relative to the build directory, hence the second prefix.
+file(RELATIVE_PATH source_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/x)
+string(REGEX REPLACE "x$" "" source_from_build ${source_from_build})
+add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=${source_from_build}=
+    -fdebug-prefix-map=${PROJECT_BINARY_DIR}=.)
+
+# BASEDIR lets checkouts share results. DEPEND saves a run of the preprocessor on each miss.
+find_program(CCACHE ccache)
+if(CCACHE AND NOT DEFINED CMAKE_C_COMPILER_LAUNCHER)
+    set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_DEPEND=1 ${CCACHE})
 endif()
 
 option(CAIS_WERROR "treat warnings as errors" OFF)
@@ -29,7 +42,7 @@ if(CAIS_FUZZ)
     add_link_options(-fsanitize=address,undefined)
 endif()
 
-find_program(MOLD ld.mold) # It links in a tenth of the time, and there are hundreds of tests to link.
+find_program(MOLD ld.mold) # It links in a tenth of the time.
 if(MOLD AND CMAKE_BUILD_TYPE STREQUAL "Debug")
     add_link_options(-fuse-ld=mold)
 endif()
