@@ -1,3 +1,19 @@
+# `gate` builds cais and all that the tests of ctest need.
+add_custom_target(gate)
+add_dependencies(gate cais)
+
+# cais_test(NAME LABELS label... [TARGETS target...] COMMAND word... [PROPERTIES name value...])
+# Each of TARGETS, which the test needs built, becomes a label `target:NAME`. By these tests/run builds no more than it runs.
+function(cais_test name)
+    cmake_parse_arguments(PARSE_ARGV 1 test "" "" "LABELS;TARGETS;COMMAND;PROPERTIES")
+    add_test(NAME ${name} COMMAND ${test_COMMAND})
+    foreach(target ${test_TARGETS})
+        add_dependencies(gate ${target})
+        list(APPEND test_LABELS target:${target})
+    endforeach()
+    set_tests_properties(${name} PROPERTIES LABELS "${test_LABELS}" ${test_PROPERTIES})
+endfunction()
+
 # Was a history of calls and answers right? No I/O inside: for real processes and for simulated ones.
 add_library(history STATIC history/delivery.c)
 target_link_libraries(history PUBLIC proto PRIVATE house)
@@ -15,18 +31,16 @@ target_link_libraries(look PUBLIC checkers api PRIVATE house)
 add_executable(facts_check sim/facts_check.c)
 target_link_libraries(facts_check PRIVATE checkers house)
 function(history name expected)
-    add_test(NAME sim.history.${name} COMMAND facts_check ${PROJECT_SOURCE_DIR}/tests/sim/histories/${name}.facts)
-    set_tests_properties(sim.history.${name} PROPERTIES LABELS unit TIMEOUT 60 PASS_REGULAR_EXPRESSION ${expected})
+    cais_test(sim.history.${name} LABELS unit TARGETS facts_check
+        COMMAND facts_check ${PROJECT_SOURCE_DIR}/tests/sim/histories/${name}.facts
+        PROPERTIES TIMEOUT 60 PASS_REGULAR_EXPRESSION ${expected})
 endfunction()
 history(holds "facts: 20\nholds\n$")
 history(two_places "S4 at 2.000000 s: task 00000000000000000000000000000001 is started on w2, and was on w1")
 
-# A unit test is a file tests/unit/test_<module>.c; adding one is adding the file.
-pkg_check_modules(CHECK IMPORTED_TARGET check)
 # Lint, each a program in tests/lint that says what is wrong and exits 1, or 77 if it cannot run here.
 function(lint name)
-    add_test(NAME lint.${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(lint.${name} PROPERTIES LABELS lint SKIP_RETURN_CODE 77)
+    cais_test(lint.${name} LABELS lint COMMAND ${ARGN} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} SKIP_RETURN_CODE 77)
 endfunction()
 lint(layers python3 -B tests/lint/layers.py)
 lint(tidy python3 -B tests/lint/tidy.py)
@@ -38,52 +52,13 @@ lint(console tests/lint/console ${PROJECT_BINARY_DIR}/../browser)
 lint(format tests/lint/format)
 lint(prometheus tests/lint/prometheus)
 lint(mutants tests/sim/mutants/run --check)
-set(archives)
-foreach(layer proto scheduler env storage policy api base disk net manager worker cli lab setup)
-    list(APPEND archives $<TARGET_FILE:${layer}>)
-endforeach()
-lint(symbols python3 -B tests/lint/symbols.py ${archives})
+set(layers proto scheduler env storage policy api base disk net manager worker cli lab setup)
+list(TRANSFORM layers REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
+lint(symbols python3 -B tests/lint/symbols.py ${archives} TARGETS ${layers})
 
+pkg_check_modules(CHECK IMPORTED_TARGET check)
 if(CHECK_FOUND AND NOT CAIS_FUZZ)
-    add_library(unit_main OBJECT unit/main.c)
-    target_link_libraries(unit_main PRIVATE house)
-    target_link_options(unit_main INTERFACE -Wl,--wrap=main)
-    file(GLOB units CONFIGURE_DEPENDS unit/test_*.c)
-    foreach(source ${units})
-        get_filename_component(name ${source} NAME_WE)
-        string(REPLACE test_ "" module ${name})
-        add_executable(${name} ${source})
-        target_link_libraries(${name} PRIVATE manager worker house PkgConfig::CHECK history checkers look unit_main)
-        if(CAIS_SANITIZE)
-            target_compile_options(${name} PRIVATE -O0) # Compiling them takes longer than running them.
-        endif()
-        if(module MATCHES "^sim") # It has faults and operators of its own.
-            target_link_libraries(${name} PRIVATE sim)
-        else()
-            target_link_libraries(${name} PRIVATE setup lab cli)
-        endif()
-        add_test(NAME unit.${module} COMMAND ${name})
-        set_tests_properties(unit.${module} PROPERTIES LABELS unit TIMEOUT 180 SKIP_RETURN_CODE 77 ENVIRONMENT "CK_DEFAULT_TIMEOUT=30")
-    endforeach()
-    if(CAIS_SANITIZE STREQUAL "thread") # Its other case is the same on one thread.
-        set_tests_properties(unit.images PROPERTIES ENVIRONMENT "CK_DEFAULT_TIMEOUT=30;CK_RUN_CASE=beside")
-    endif()
-    target_link_options(test_log_shipper PRIVATE -Wl,--wrap=manager_link_grpc_open,--wrap=grpc_client_call,--wrap=grpc_client_close)
-    target_link_options(test_map_calls PRIVATE -Wl,--wrap=core_status,--wrap=core_loop_now_ms,--wrap=grpc_call_peer,--wrap=grpc_reply,--wrap=grpc_fail,--wrap=map_read)
-    target_link_options(test_blackout PRIVATE -Wl,--wrap=core_status,--wrap=outcomes_submit,--wrap=core_loop_now_ms,--wrap=core_loop_wall_ms)
-    target_link_options(test_service_watch PRIVATE -Wl,--wrap=service_describe,--wrap=service_tasks_look,--wrap=service_address,--wrap=survey,--wrap=account_now_ms)
-    target_link_options(test_log_store PRIVATE -Wl,--wrap=rename)
-    target_link_options(test_relay_process PRIVATE -Wl,--wrap=traffic_attach)
-    # Mistakes are planted in these.
-    target_link_options(test_guard PRIVATE -Wl,--wrap=render_describe_clusters,--wrap=render_create_cluster,--wrap=validate_request)
-endif()
-
-if(TARGET test_members) # They read the project's own files.
-    target_compile_definitions(test_managed PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
-    target_compile_definitions(test_members PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
-    target_compile_definitions(test_requests PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
-    target_compile_definitions(test_settings PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
-    target_compile_definitions(test_operation PRIVATE TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
+    include(unit/programs.cmake)
 endif()
 
 # What benchmarks measure with; tests/bench/run drives them.
@@ -143,23 +118,23 @@ endif()
 if(NOT CAIS_FUZZ)
     add_executable(grpc_echo interop/grpc_echo.c)
     target_link_libraries(grpc_echo PRIVATE net house)
-    add_test(NAME net.grpcio
-        COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_grpcio.py $<TARGET_FILE:grpc_echo>)
-    set_tests_properties(net.grpcio PROPERTIES LABELS unit TIMEOUT 120 SKIP_RETURN_CODE 77)
+    cais_test(net.grpcio LABELS unit TARGETS grpc_echo
+        COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_grpcio.py $<TARGET_FILE:grpc_echo>
+        PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
 
     # The packet filter, read back from nftables and compared with a model.
     add_executable(filter_worker filter/worker.c)
     target_link_libraries(filter_worker PRIVATE worker house)
-    add_test(NAME filter.model
-        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/filter/run --changes 60 --seed 1 --worker $<TARGET_FILE:filter_worker>)
-    set_tests_properties(filter.model PROPERTIES LABELS unit TIMEOUT 300 SKIP_RETURN_CODE 77)
+    cais_test(filter.model LABELS unit TARGETS filter_worker
+        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/filter/run --changes 60 --seed 1 --worker $<TARGET_FILE:filter_worker>
+        PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 
     # Policies, decided twice.
     add_executable(policy_verdicts interop/policy_verdicts.c)
     target_link_libraries(policy_verdicts PRIVATE policy house)
-    add_test(NAME policy.reference
-        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_policies.py $<TARGET_FILE:policy_verdicts>)
-    set_tests_properties(policy.reference PROPERTIES LABELS unit TIMEOUT 120)
+    cais_test(policy.reference LABELS unit TARGETS policy_verdicts
+        COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/interop/test_policies.py $<TARGET_FILE:policy_verdicts>
+        PROPERTIES TIMEOUT 120)
 endif()
 
 # Power cuts and failures, driven by tests/crash/run: what is loaded into programs, and what looks at the outcome.
@@ -182,7 +157,7 @@ if(NOT CAIS_FUZZ)
     file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
     list(FILTER sim_sources EXCLUDE REGEX "sim/(run|check.*|fact.*|idmap|picture|look)\\.c$")
     add_library(sim STATIC ${sim_sources})
-    target_link_libraries(sim PUBLIC checkers look manager worker PRIVATE house)
+    target_link_libraries(sim PUBLIC checkers look manager worker PRIVATE house schema_precompiled)
     target_link_options(sim INTERFACE -Wl,--wrap=txn_commit,--wrap=txn_secure,--wrap=env_adopt,--wrap=apply
                         -Wl,--wrap=env_space,--wrap=env_reserve,--wrap=env_release_reserve)
     add_executable(sim_run sim/run.c)
@@ -190,8 +165,7 @@ if(NOT CAIS_FUZZ)
     file(GLOB stories CONFIGURE_DEPENDS sim/stories/*.sim)
     foreach(story ${stories}) # A story is a file; adding one is adding the file.
         get_filename_component(name ${story} NAME_WE)
-        add_test(NAME sim.${name} COMMAND sim_run ${story})
-        set_tests_properties(sim.${name} PROPERTIES LABELS sim TIMEOUT 60)
+        cais_test(sim.${name} LABELS sim TARGETS sim_run COMMAND sim_run ${story} PROPERTIES TIMEOUT 60)
     endforeach()
 endif()
 
@@ -217,7 +191,7 @@ foreach(source ${targets})
         if(input MATCHES "^(apply|journal|snapshot)$") # They write files.
             set(runs 200)
         endif()
-        add_test(NAME fuzz.${input} COMMAND ${name} ${runs} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${input})
-        set_tests_properties(fuzz.${input} PROPERTIES LABELS unit TIMEOUT 180)
+        cais_test(fuzz.${input} LABELS unit TARGETS ${name}
+            COMMAND ${name} ${runs} ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${input} PROPERTIES TIMEOUT 180)
     endif()
 endforeach()

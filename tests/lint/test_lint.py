@@ -11,7 +11,7 @@ import schema
 import tidy
 
 HEADER = "/*\n * What it is.\n */\n#pragma once\n"
-TEST = "START_TEST(%s)\n{\n    %s\n}\nEND_TEST\n"
+TEST = "TEST(%s)\n{\n    %s\n}\n"
 
 TIDY = (  # path, text, what is said of it; None: nothing.
     ("scheduler/a.c", "int f(void)\n{\n    return 0;\n}\n", None),
@@ -51,8 +51,9 @@ TIDY = (  # path, text, what is said of it; None: nothing.
     ("tests/unit/test_a.c", TEST % ("it_holds", "/* ck_assert(f()); */"), "it_holds asserts nothing"),
     ("tests/unit/test_a.c", "static void f(void)\n{\n    ck_abort();\n}\n" + TEST % ("it_holds", "f();"), None),
     ("tests/unit/test_a.c", "#define F(a) \\\n    ck_assert(a)\n" + TEST % ("it_holds", "F(1);"), None),
-    ("tests/unit/test_a.c", TEST % ("it_dies", "f();") +
-     "void g(void)\n{\n    tcase_add_test_raise_signal(tc, it_dies, SIGABRT);\n}\n", None),
+    ("tests/unit/test_a.c", TEST % ("it_dies, .signal = SIGABRT", "f();"), None),
+    ("tests/unit/test_a.c", TEST % ("it_holds, .rows = ROWS(rows)", "f();"), "it_holds asserts nothing"),
+    ("tests/unit/test_a.c", "START_" + TEST % ("it_holds", "ck_assert(f());"), "nothing would run this test"),
     ("server/net/a.c", 'void f(void)\n{\n    log_info("a.began x=%d", 1);\n}\n', "a.began is not in docs/events.md"),
     ("server/net/a.c", 'void f(void)\n{\n    log_info("hello");\n}\n', "an event is named"),
     ("docs/events.md", "| `a.began` | info |\n", "nothing logs a.began"),

@@ -95,7 +95,7 @@ def bodies(code):
 
 def asserting_names(code, asserting):
     """Macros and functions that assert, themselves or through others; `asserting` are known to."""
-    known = [(name, body) for name, body in bodies(code) if name != "START_TEST"]
+    known = [(name, body) for name, body in bodies(code) if name != "TEST"]
     while True:
         more = {n for n, body in known if C_ASSERTION.search(body) or asserting & set(re.findall(r"\w+", body))}
         if more <= asserting:
@@ -109,10 +109,11 @@ def c_tests_assert(texts):
     beside = asserting_names("\n".join(code for p, code in codes.items() if p.endswith(".h")), set())
     for path, code in codes.items():
         asserting = asserting_names(code, beside)
-        dying = set(re.findall(r"_raise_signal\s*\(\s*\w+\s*,\s*(\w+)", code))
-        for found in re.finditer(r"^START_TEST\((\w+)\)\s*\{(.*?)^\}", code, re.M | re.S):
-            name, body = found.groups()
-            if name in dying or C_ASSERTION.search(body) or asserting & set(re.findall(r"\w+", body)):
+        for found in re.finditer(r"^START_TEST\b", code, re.M):
+            yield path, line_of(code, found.start()), "nothing would run this test: use TEST (tests/unit/cases.h)"
+        for found in re.finditer(r"^TEST\(\s*(\w+)([^{}]*)\{(.*?)^\}", code, re.M | re.S):
+            name, options, body = found.groups()
+            if ".signal" in options or C_ASSERTION.search(body) or asserting & set(re.findall(r"\w+", body)):
                 continue
             yield path, line_of(code, found.start()), f"{name} asserts nothing"
 

@@ -416,16 +416,3 @@ static inline void ck_assert_event(uint64_t service_seq, const char *text)
     ck_assert_str_eq(newest, text);
     free(newest);
 }
-
-/* A file's tests, run: one suite, one case. */
-#define RUN_TESTS(name, ...)                                                                       \
-    int main(void)                                                                                 \
-    {                                                                                              \
-        const TTest *const tests[] = {__VA_ARGS__};                                                \
-        TCase *tc = tcase_create(name);                                                            \
-                                                                                                   \
-        tcase_add_checked_fixture(tc, world_open, world_close);                                    \
-        for (size_t i = 0; i < sizeof tests / sizeof *tests; i++)                                  \
-            tcase_add_test(tc, tests[i]);                                                          \
-        return run_cases("storage", tc);                                                           \
-    }

@@ -9,7 +9,8 @@
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/supervisor/shim.h"
 
-int as_cais(int argc, char **argv);
+/* Weak, since several files of one program include it. */
+int as_cais(int argc, char **argv) __attribute__((weak));
 
 int as_cais(int argc, char **argv)
 {

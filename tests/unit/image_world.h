@@ -219,21 +219,3 @@ static inline void collect(bool all, size_t expected)
     ck_assert_int_eq(image_collect(&store, all, &count), 0);
     ck_assert_uint_eq(count, expected);
 }
-
-/* For main(): run the suite, or say why not. */
-static inline int image_world_run(Suite *suite)
-{
-    const char *missing = image_world_missing();
-    SRunner *runner = srunner_create(suite);
-    int failed;
-
-    if (missing) {
-        printf("skipped: %s\n", missing);
-        srunner_free(runner);
-        return 77;
-    }
-    srunner_run_all(runner, CK_ENV);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
-}

@@ -402,30 +402,10 @@ static inline void assert_clean(void)
 
 /* ---- all tests */
 
-/* Run them, each on a machine of its own, and with a further fixture unless that is NULL. Returns
- * what main() is to. */
-static inline int run_networks_with(TCase *tc, const char *name, SFun before, SFun after)
+/* For SUITE's .skip: why tasks cannot have networks here, or NULL. */
+static inline const char *networks_missing(void)
 {
-    Suite *suite = suite_create(name);
-    scope(text_free) char *why_not = NULL;
-    SRunner *runner;
-    int failed;
+    static char *why_not;
 
-    if (!network_offers(BRIDGE, &why_not)) {
-        printf("skipped: %s\n", why_not);
-        return 77;
-    }
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_checked_fixture(tc, before, after);
-    suite_add_tcase(suite, tc);
-    runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
-}
-
-static inline int run_networks(TCase *tc, const char *name)
-{
-    return run_networks_with(tc, name, NULL, NULL);
+    return network_offers(BRIDGE, &why_not) ? NULL : why_not;
 }

@@ -44,7 +44,7 @@ static void ck_assert_refused_as(Command__ErrorCode code)
     ck_assert_int_eq(w.result->problem->code, code);
 }
 
-START_TEST(a_key_is_there_until_it_is_deleted)
+TEST(a_key_is_there_until_it_is_deleted)
 {
     State__AccessKey *key;
 
@@ -59,9 +59,8 @@ START_TEST(a_key_is_there_until_it_is_deleted)
     ck_assert_int_eq(table_access_key(w.txn, "CAISAAAAAAAAAAAAAAAA", &key), TABLE_ABSENT);
     ck_assert_int_eq(table_access_key(w.txn, "", &key), TABLE_ABSENT);
 }
-END_TEST
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused)
 {
     create("CAISAAAAAAAAAAAAAAAA", SECRET);
     create("CAISAAAAAAAAAAAAAAAA", SECRET);
@@ -74,9 +73,8 @@ START_TEST(what_makes_no_sense_is_refused)
     ck_assert_refused_as(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND);
     ck_assert_uint_eq(count(), 1);
 }
-END_TEST
 
-START_TEST(there_are_so_many_and_no_more)
+TEST(there_are_so_many_and_no_more)
 {
     char id[ACCESS_KEY_ID_CHARS + 1];
 
@@ -88,10 +86,9 @@ START_TEST(there_are_so_many_and_no_more)
     create("CAISAAAAAAAAAAAAAAAA", SECRET);
     ck_assert_refused_as(COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED);
 }
-END_TEST
 
 /* Who has read a backup has read its keys. */
-START_TEST(a_new_authority_knows_none_of_them)
+TEST(a_new_authority_knows_none_of_them)
 {
     Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     Command__ReplaceAuthority replace = COMMAND__REPLACE_AUTHORITY__INIT;
@@ -109,16 +106,5 @@ START_TEST(a_new_authority_knows_none_of_them)
     ck_assert_done();
     ck_assert_uint_eq(count(), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("access_key");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_key_is_there_until_it_is_deleted);
-    tcase_add_test(tc, what_makes_no_sense_is_refused);
-    tcase_add_test(tc, there_are_so_many_and_no_more);
-    tcase_add_test(tc, a_new_authority_knows_none_of_them);
-    return run_cases("storage", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

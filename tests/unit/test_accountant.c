@@ -64,7 +64,7 @@ static void look(struct accountant *leader, uint32_t from_s, uint32_t to_s, unsi
     }
 }
 
-START_TEST(a_task_counts_from_its_placement_until_it_has_stopped)
+TEST(a_task_counts_from_its_placement_until_it_has_stopped)
 {
     struct accountant *leader;
 
@@ -88,9 +88,8 @@ START_TEST(a_task_counts_from_its_placement_until_it_has_stopped)
     accountant_free(leader);
     end();
 }
-END_TEST
 
-START_TEST(each_gpu_counts)
+TEST(each_gpu_counts)
 {
     scope(message_free) ProtobufCMessage *request =
         request_of(&ecs__register_task_definition_request__descriptor,
@@ -126,9 +125,8 @@ START_TEST(each_gpu_counts)
     accountant_free(leader);
     end();
 }
-END_TEST
 
-START_TEST(use_counts_for_the_time_that_was_measured)
+TEST(use_counts_for_the_time_that_was_measured)
 {
     struct accountant *leader;
 
@@ -150,9 +148,8 @@ START_TEST(use_counts_for_the_time_that_was_measured)
     accountant_free(leader);
     end();
 }
-END_TEST
 
-START_TEST(a_new_leader_makes_up_for_what_is_missing_and_nothing_counts_twice)
+TEST(a_new_leader_makes_up_for_what_is_missing_and_nothing_counts_twice)
 {
     struct accountant *first, *second;
 
@@ -177,9 +174,8 @@ START_TEST(a_new_leader_makes_up_for_what_is_missing_and_nothing_counts_twice)
     accountant_free(second);
     end();
 }
-END_TEST
 
-START_TEST(what_is_more_than_50_minutes_ago_stays_a_gap)
+TEST(what_is_more_than_50_minutes_ago_stays_a_gap)
 {
     struct accountant *first, *second;
 
@@ -200,9 +196,8 @@ START_TEST(what_is_more_than_50_minutes_ago_stays_a_gap)
     accountant_free(second);
     end();
 }
-END_TEST
 
-START_TEST(a_leader_that_was_away_waits_until_it_has_caught_up)
+TEST(a_leader_that_was_away_waits_until_it_has_caught_up)
 {
     struct accountant *leader;
 
@@ -220,10 +215,5 @@ START_TEST(a_leader_that_was_away_waits_until_it_has_caught_up)
     accountant_free(leader);
     end();
 }
-END_TEST
 
-RUN_TESTS("accountant", a_task_counts_from_its_placement_until_it_has_stopped, each_gpu_counts,
-          use_counts_for_the_time_that_was_measured,
-          a_new_leader_makes_up_for_what_is_missing_and_nothing_counts_twice,
-          what_is_more_than_50_minutes_ago_stays_a_gap,
-          a_leader_that_was_away_waits_until_it_has_caught_up)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -32,7 +32,7 @@ static const struct {
     {"a host:4511", -ENXIO, "address \"a host:4511\" names a host that has no address"},
 };
 
-START_TEST(an_address_is_read_or_refused_by_name)
+TEST(an_address_is_read_or_refused_by_name, .rows = ROWS(cases))
 {
     char problem[ADDRESS_PROBLEM] = "", shown[ADDRESS_TEXT];
     struct sockaddr_storage address = {0};
@@ -46,9 +46,8 @@ START_TEST(an_address_is_read_or_refused_by_name)
         ck_assert_int_eq(address.ss_family, 0);
     }
 }
-END_TEST
 
-START_TEST(a_long_host_is_refused_and_quoted_in_part)
+TEST(a_long_host_is_refused_and_quoted_in_part)
 {
     char text[4096], problem[ADDRESS_PROBLEM];
     struct sockaddr_storage address;
@@ -58,9 +57,8 @@ START_TEST(a_long_host_is_refused_and_quoted_in_part)
     ck_assert_int_eq(address_parse(text, &address, problem), -EINVAL);
     ck_assert_ptr_nonnull(strstr(problem, "too long a host"));
 }
-END_TEST
 
-START_TEST(addresses_compare_by_host_and_port)
+TEST(addresses_compare_by_host_and_port)
 {
     struct sockaddr_storage a, b, six;
 
@@ -73,16 +71,4 @@ START_TEST(addresses_compare_by_host_and_port)
     address_set_port(&b, 1);
     ck_assert(address_is(&a, &b));
     ck_assert_uint_eq(address_port(&b), 1);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("address");
-
-    tcase_add_loop_test(tc, an_address_is_read_or_refused_by_name, 0,
-                        (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, a_long_host_is_refused_and_quoted_in_part);
-    tcase_add_test(tc, addresses_compare_by_host_and_port);
-    return run_cases("net", tc);
 }

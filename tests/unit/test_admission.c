@@ -161,7 +161,7 @@ static const Peer__Joined *ask(const char *with, const char *record, uint32_t ve
 
 #define SECOND "m2 z 10.0.0.2 3 2 1 " /* And its key. */
 
-START_TEST(a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing)
+TEST(a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing)
 {
     char text[TOKEN_TEXT];
     const Peer__Joined *joined = ask(token_format(&token, text), SECOND, PEERS_VERSION);
@@ -172,9 +172,8 @@ START_TEST(a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing)
     ck_assert_str_eq(joined->cluster, "c");
     ck_assert_uint_eq(ask(text, SECOND, PEERS_VERSION)->id, id);
 }
-END_TEST
 
-START_TEST(it_is_given_the_authority_and_a_certificate_for_what_it_now_is)
+TEST(it_is_given_the_authority_and_a_certificate_for_what_it_now_is)
 {
     char text[TOKEN_TEXT];
     const Peer__Joined *joined = ask(token_format(&token, text), SECOND, PEERS_VERSION);
@@ -191,9 +190,8 @@ START_TEST(it_is_given_the_authority_and_a_certificate_for_what_it_now_is)
     ck_assert_str_eq(self->key, world.named);
     ck_assert_int_eq(self->role, IDENTITY_MANAGER);
 }
-END_TEST
 
-START_TEST(the_key_of_the_record_is_the_one_that_is_proved)
+TEST(the_key_of_the_record_is_the_one_that_is_proved)
 {
     char text[TOKEN_TEXT];
 
@@ -205,9 +203,8 @@ START_TEST(the_key_of_the_record_is_the_one_that_is_proved)
     ck_assert_ptr_nonnull(strstr(ask(text, SECOND, PEERS_VERSION)->problem, "does not prove"));
     ck_assert(world.answer->joined->is_final);
 }
-END_TEST
 
-START_TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
+TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
 {
     static const struct {
         const char *record;
@@ -241,9 +238,8 @@ START_TEST(whatever_else_is_sent_is_refused_for_good_and_with_a_reason)
     }
     ck_assert(ask("", SECOND, PEERS_VERSION)->is_final);
 }
-END_TEST
 
-START_TEST(a_program_that_is_too_old_or_much_too_new_stays_out)
+TEST(a_program_that_is_too_old_or_much_too_new_stays_out)
 {
     char text[TOKEN_TEXT];
 
@@ -261,26 +257,12 @@ START_TEST(a_program_that_is_too_old_or_much_too_new_stays_out)
     levels[0] = 1;
     ck_assert(member_id_is_valid(ask(text, SECOND, PEERS_VERSION)->id));
 }
-END_TEST
 
-START_TEST(those_who_wait_when_it_ends_are_let_go)
+TEST(those_who_wait_when_it_ends_are_let_go)
 {
     submit(1, "", SECOND, PEERS_VERSION);
     core_stop(world.core);
     ck_assert_ptr_null(world.answer);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("admission");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_newcomer_with_a_token_is_a_member_and_asking_again_changes_nothing);
-    tcase_add_test(tc, whatever_else_is_sent_is_refused_for_good_and_with_a_reason);
-    tcase_add_test(tc, it_is_given_the_authority_and_a_certificate_for_what_it_now_is);
-    tcase_add_test(tc, the_key_of_the_record_is_the_one_that_is_proved);
-    tcase_add_test(tc, a_program_that_is_too_old_or_much_too_new_stays_out);
-    tcase_add_test(tc, those_who_wait_when_it_ends_are_let_go);
-    return run_cases("admission", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -147,7 +147,7 @@ static const struct {
     {"what is there twice is not believed", NONE, false, false, "2 2 1", "start 1, 2 malformed"},
 };
 
-START_TEST(an_order_is_decided_by_what_is_known)
+TEST(an_order_is_decided_by_what_is_known, .rows = ROWS(cases))
 {
     if (cases[_i].state != NONE) {
         Command__TaskReport *report = report_new(ids[1], (State__TaskState)cases[_i].state);
@@ -160,9 +160,8 @@ START_TEST(an_order_is_decided_by_what_is_known)
     expect(cases[_i].why, agent_pull(agent), cases[_i].response, cases[_i].complete,
            cases[_i].expected);
 }
-END_TEST
 
-START_TEST(a_denied_task_is_reported_stopped)
+TEST(a_denied_task_is_reported_stopped)
 {
     Command__TaskReport *reports[2];
 
@@ -177,11 +176,10 @@ START_TEST(a_denied_task_is_reported_stopped)
     report_free(reports[0]);
     report_free(reports[1]);
 }
-END_TEST
 
 /* ---- forgetting */
 
-START_TEST(a_task_is_forgotten_after_a_pull_that_was_sent_after_the_acknowledgement)
+TEST(a_task_is_forgotten_after_a_pull_that_was_sent_after_the_acknowledgement)
 {
     uint64_t before, after;
 
@@ -195,9 +193,8 @@ START_TEST(a_task_is_forgotten_after_a_pull_that_was_sent_after_the_acknowledgem
     expect("one from after does not", after, "", false, "forget 1");
     ck_assert_uint_eq(agent_task_count(agent), 0);
 }
-END_TEST
 
-START_TEST(an_order_from_before_the_acknowledgement_does_not_start_it_again)
+TEST(an_order_from_before_the_acknowledgement_does_not_start_it_again)
 {
     uint64_t before;
 
@@ -209,9 +206,8 @@ START_TEST(an_order_from_before_the_acknowledgement_does_not_start_it_again)
     ck_assert_uint_eq(report_and_acknowledge(), 1);
     expect("then it is gone", agent_pull(agent), "", true, "forget 1");
 }
-END_TEST
 
-START_TEST(what_was_not_acknowledged_is_not_forgotten)
+TEST(what_was_not_acknowledged_is_not_forgotten)
 {
     Command__TaskReport *sent;
 
@@ -224,11 +220,10 @@ START_TEST(what_was_not_acknowledged_is_not_forgotten)
     ck_assert(agent_has_reports(agent));
     report_free(sent);
 }
-END_TEST
 
 /* ---- reports */
 
-START_TEST(only_news_is_reported)
+TEST(only_news_is_reported)
 {
     ck_assert(!observe(1, STATE__TASK_STATE__TASK_RUNNING)); /* Unknown. */
     expect("start", agent_pull(agent), "1", false, "start 1");
@@ -241,9 +236,8 @@ START_TEST(only_news_is_reported)
     ck_assert(!observe(1, STATE__TASK_STATE__TASK_RUNNING)); /* States only move right. */
     ck_assert_uint_eq(report_and_acknowledge(), 1);
 }
-END_TEST
 
-START_TEST(what_changes_while_it_is_on_its_way_is_reported_again)
+TEST(what_changes_while_it_is_on_its_way_is_reported_again)
 {
     Command__TaskReport *sent;
 
@@ -261,9 +255,8 @@ START_TEST(what_changes_while_it_is_on_its_way_is_reported_again)
     agent_reported(agent, true);
     expect("now", agent_pull(agent), "", false, "forget 1");
 }
-END_TEST
 
-START_TEST(a_batch_is_bounded_and_the_rest_follows)
+TEST(a_batch_is_bounded_and_the_rest_follows)
 {
     Command__TaskReport *sent[3];
 
@@ -282,9 +275,8 @@ START_TEST(a_batch_is_bounded_and_the_rest_follows)
     report_free(sent[0]);
     ck_assert(!agent_owes_reports(agent));
 }
-END_TEST
 
-START_TEST(a_new_manager_hears_of_everything)
+TEST(a_new_manager_hears_of_everything)
 {
     expect("start", agent_pull(agent), "1 2", false, "start 1, start 2");
     observe(1, STATE__TASK_STATE__TASK_RUNNING);
@@ -295,11 +287,10 @@ START_TEST(a_new_manager_hears_of_everything)
     ck_assert_uint_eq(report_and_acknowledge(), 2);
     expect("then it is", agent_pull(agent), "", false, "forget 2");
 }
-END_TEST
 
 /* ---- the fence */
 
-START_TEST(an_older_term_is_refused)
+TEST(an_older_term_is_refused)
 {
     ck_assert_int_eq(agent_hear(agent, 2), AGENT_OLD_TERM);
     ck_assert_int_eq(agent_hear(agent, 3), 0);
@@ -307,22 +298,5 @@ START_TEST(an_older_term_is_refused)
     ck_assert_int_eq(agent_hear(agent, 3), AGENT_OLD_TERM);
     ck_assert_int_eq(agent_hear(agent, 7), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("agent");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, an_order_is_decided_by_what_is_known, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, a_denied_task_is_reported_stopped);
-    tcase_add_test(tc, a_task_is_forgotten_after_a_pull_that_was_sent_after_the_acknowledgement);
-    tcase_add_test(tc, an_order_from_before_the_acknowledgement_does_not_start_it_again);
-    tcase_add_test(tc, what_was_not_acknowledged_is_not_forgotten);
-    tcase_add_test(tc, only_news_is_reported);
-    tcase_add_test(tc, what_changes_while_it_is_on_its_way_is_reported_again);
-    tcase_add_test(tc, a_batch_is_bounded_and_the_rest_follows);
-    tcase_add_test(tc, a_new_manager_hears_of_everything);
-    tcase_add_test(tc, an_older_term_is_refused);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -56,7 +56,7 @@ static size_t points_of(const char *text, struct alarm_point out[MOST])
     return count;
 }
 
-START_TEST(missing_points_are_treated_as_asked)
+TEST(missing_points_are_treated_as_asked, .rows = ROWS(cases))
 {
     struct alarm_point points[MOST];
     size_t count = points_of(cases[_i].points, points);
@@ -76,9 +76,8 @@ START_TEST(missing_points_are_treated_as_asked)
     ck_assert_msg(strcmp(states, cases[_i].states) == 0, "%u of %u, %s: %s", cases[_i].needed,
                   cases[_i].periods, cases[_i].points, states);
 }
-END_TEST
 
-START_TEST(a_value_is_compared_with_the_threshold)
+TEST(a_value_is_compared_with_the_threshold)
 {
     static const struct {
         enum alarm_comparison comparison;
@@ -98,9 +97,8 @@ START_TEST(a_value_is_compared_with_the_threshold)
         ck_assert_int_eq(alarm_breaches(&terms, 10.5), rows[i].more);
     }
 }
-END_TEST
 
-START_TEST(a_percentile_of_few_samples_changes_nothing_if_asked)
+TEST(a_percentile_of_few_samples_changes_nothing_if_asked)
 {
     struct alarm_terms terms = {
         .periods = 1, .needed = 1, .threshold = 10, .least_samples = alarm_low_samples(90)};
@@ -122,15 +120,4 @@ START_TEST(a_percentile_of_few_samples_changes_nothing_if_asked)
     points[0].samples = 1;
     alarm_evaluate(&terms, points, count, &verdict);
     ck_assert_int_eq(letter_of(&verdict), 'A');
-}
-END_TEST
-
-int main(void)
-{
-    TCase *evaluation = tcase_create("evaluation");
-
-    tcase_add_loop_test(evaluation, missing_points_are_treated_as_asked, 0, ROWS(cases));
-    tcase_add_test(evaluation, a_value_is_compared_with_the_threshold);
-    tcase_add_test(evaluation, a_percentile_of_few_samples_changes_nothing_if_asked);
-    return run_cases("alarm_evaluate", evaluation);
 }

@@ -60,7 +60,7 @@ static const char *const bad[] = {
     "TRUEish",
 };
 
-START_TEST(a_rule_is_calculated)
+TEST(a_rule_is_calculated, .rows = ROWS(rules))
 {
     scope(alarm_rule_free) struct alarm_rule *rule = NULL;
     State__AlarmState states[LIMIT_ALARM_RULE_ALARMS];
@@ -72,9 +72,8 @@ START_TEST(a_rule_is_calculated)
         states[i] = state_of(alarm_rule_name(rule, i));
     ck_assert_msg(alarm_rule_holds(rule, states) == rules[_i].holds, "%s", rules[_i].rule);
 }
-END_TEST
 
-START_TEST(what_is_no_rule_is_refused)
+TEST(what_is_no_rule_is_refused, .rows = ROWS(bad))
 {
     struct alarm_rule *rule = NULL;
     const char *why = NULL;
@@ -82,7 +81,6 @@ START_TEST(what_is_no_rule_is_refused)
     ck_assert_msg(alarm_rule_parse(bad[_i], &rule, &why) == ALARM_RULE_BAD, "%s", bad[_i]);
     ck_assert(why && !rule);
 }
-END_TEST
 
 /* PIECE, count times, and then the end. */
 static char *repeated(const char *piece, size_t count, const char *end)
@@ -95,7 +93,7 @@ static char *repeated(const char *piece, size_t count, const char *end)
     return (char *)(uintptr_t)buffer_text(&text);
 }
 
-START_TEST(a_rule_has_limits)
+TEST(a_rule_has_limits)
 {
     static const struct {
         const char *piece;
@@ -119,15 +117,4 @@ START_TEST(a_rule_has_limits)
         ck_assert_msg((alarm_rule_parse(text, &rule, &why) == 0) == rows[i].good, "row %zu: %s", i,
                       why);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *parsing = tcase_create("rules");
-
-    tcase_add_loop_test(parsing, a_rule_is_calculated, 0, ROWS(rules));
-    tcase_add_loop_test(parsing, what_is_no_rule_is_refused, 0, ROWS(bad));
-    tcase_add_test(parsing, a_rule_has_limits);
-    return run_cases("alarm_rule", parsing);
 }

@@ -134,7 +134,7 @@ static void expect(State__AlarmState state, const char *reason)
 
 /* ---- cases */
 
-START_TEST(samples_put_an_alarm_into_its_state)
+TEST(samples_put_an_alarm_into_its_state)
 {
     State__Alarm *alarm;
 
@@ -161,9 +161,8 @@ START_TEST(samples_put_an_alarm_into_its_state)
     expect(STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA,
            "Insufficient Data: 2 datapoints were unknown.");
 }
-END_TEST
 
-START_TEST(some_of_several_periods_are_enough_if_asked)
+TEST(some_of_several_periods_are_enough_if_asked)
 {
     Cloudwatch__PutMetricAlarmRequest request = alarm_of(3);
 
@@ -194,9 +193,8 @@ START_TEST(some_of_several_periods_are_enough_if_asked)
            "Threshold Crossed: no datapoints were received for 3 periods and 3 missing datapoints "
            "were treated as [Breaching].");
 }
-END_TEST
 
-START_TEST(a_late_sample_counts_within_its_minute)
+TEST(a_late_sample_counts_within_its_minute)
 {
     put_simple(1);
     ck_assert_uint_eq(look(), 0);
@@ -205,9 +203,8 @@ START_TEST(a_late_sample_counts_within_its_minute)
     ck_assert_uint_eq(look(), 1);
     expect(STATE__ALARM_STATE__ALARM_ALARM, "");
 }
-END_TEST
 
-START_TEST(a_state_that_was_set_by_hand_lasts_until_the_next_look)
+TEST(a_state_that_was_set_by_hand_lasts_until_the_next_look)
 {
     Cloudwatch__SetAlarmStateRequest request = CLOUDWATCH__SET_ALARM_STATE_REQUEST__INIT;
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
@@ -227,9 +224,8 @@ START_TEST(a_state_that_was_set_by_hand_lasts_until_the_next_look)
     ck_assert_uint_eq(look(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "");
 }
-END_TEST
 
-START_TEST(an_alarm_may_watch_an_expression)
+TEST(an_alarm_may_watch_an_expression)
 {
     Cloudwatch__PutMetricAlarmRequest request = alarm_of(1);
     Cloudwatch__Metric metrics_of[2] = {CLOUDWATCH__METRIC__INIT, CLOUDWATCH__METRIC__INIT};
@@ -266,9 +262,8 @@ START_TEST(an_alarm_may_watch_an_expression)
     ck_assert_uint_eq(look(), 1);
     expect(STATE__ALARM_STATE__ALARM_OK, "[8.0 (");
 }
-END_TEST
 
-START_TEST(a_manager_that_may_lack_samples_changes_no_alarm)
+TEST(a_manager_that_may_lack_samples_changes_no_alarm)
 {
     Command__MoveAlarm **moves;
     size_t count;
@@ -286,18 +281,5 @@ START_TEST(a_manager_that_may_lack_samples_changes_no_alarm)
     metrics_set_caught_up(metrics, UINT64_MAX);
     ck_assert_uint_eq(look(), 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *looks = tcase_create("looks");
-
-    tcase_add_checked_fixture(looks, set_up, tear_down);
-    tcase_add_test(looks, samples_put_an_alarm_into_its_state);
-    tcase_add_test(looks, some_of_several_periods_are_enough_if_asked);
-    tcase_add_test(looks, a_late_sample_counts_within_its_minute);
-    tcase_add_test(looks, a_state_that_was_set_by_hand_lasts_until_the_next_look);
-    tcase_add_test(looks, an_alarm_may_watch_an_expression);
-    tcase_add_test(looks, a_manager_that_may_lack_samples_changes_no_alarm);
-    return run_cases("alarms_look", looks);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -39,7 +39,7 @@ static const struct {
     {"not modified", "HTTP/1.1 304 Not Modified\r\nContent-Length: 2\r\n\r\n", 0, 304, true},
 };
 
-START_TEST(an_answer_is_read_or_refused)
+TEST(an_answer_is_read_or_refused, .rows = ROWS(cases))
 {
     scope(answer_fini) struct answer answer = {0};
     const char *bytes = cases[_i].bytes;
@@ -51,7 +51,6 @@ START_TEST(an_answer_is_read_or_refused)
         ck_assert_msg(answer.keeps_alive == cases[_i].keeps_alive, "%s", cases[_i].why);
     }
 }
-END_TEST
 
 #define CHUNKED "HTTP/1.1 200 OK\r\nTransfer-Encoding: Chunked\r\n\r\n"
 
@@ -69,7 +68,7 @@ static const struct {
     {CHUNKED "fffffffffffffffff\r\n", -EPROTO, ""},
 };
 
-START_TEST(chunks_are_joined_for_a_caller_who_takes_them)
+TEST(chunks_are_joined_for_a_caller_who_takes_them, .rows = ROWS(chunked))
 {
     const char *bytes = chunked[_i].bytes;
     const size_t steps[] = {1, strlen(bytes)};
@@ -87,9 +86,8 @@ START_TEST(chunks_are_joined_for_a_caller_who_takes_them)
         ck_assert_mem_eq(answer.bytes.base + answer.head_len, chunked[_i].body, answer.body_len);
     }
 }
-END_TEST
 
-START_TEST(it_does_not_matter_how_the_bytes_are_cut)
+TEST(it_does_not_matter_how_the_bytes_are_cut)
 {
     scope(answer_fini) struct answer answer = {0};
     const char *bytes = cases[0].bytes;
@@ -102,9 +100,8 @@ START_TEST(it_does_not_matter_how_the_bytes_are_cut)
     ck_assert(json_is_object(body));
     json_decref(body);
 }
-END_TEST
 
-START_TEST(the_end_completes_what_has_no_length_only)
+TEST(the_end_completes_what_has_no_length_only)
 {
     scope(answer_fini) struct answer open = {0};
     scope(answer_fini) struct answer counted = {0};
@@ -119,9 +116,8 @@ START_TEST(the_end_completes_what_has_no_length_only)
     ck_assert_int_eq(answer_end(&counted), -EPROTO);
     ck_assert_int_eq(answer_end(&nothing), -EPROTO);
 }
-END_TEST
 
-START_TEST(an_endless_head_is_refused)
+TEST(an_endless_head_is_refused)
 {
     scope(answer_fini) struct answer answer = {0};
     int r = ANSWER_PARTIAL;
@@ -132,9 +128,8 @@ START_TEST(an_endless_head_is_refused)
     ck_assert_int_eq(r, -EPROTO);
     ck_assert_uint_le(taken, ANSWER_HEAD_MAX + 10);
 }
-END_TEST
 
-START_TEST(endless_interim_answers_are_refused)
+TEST(endless_interim_answers_are_refused)
 {
     static const char interim[] = "HTTP/1.1 102 Processing\r\n\r\n";
     scope(answer_fini) struct answer answer = {0};
@@ -144,18 +139,4 @@ START_TEST(endless_interim_answers_are_refused)
          taken += strlen(interim))
         r = answer_take(&answer, interim, strlen(interim));
     ck_assert_int_eq(r, -EPROTO);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("answer");
-
-    tcase_add_loop_test(tc, an_answer_is_read_or_refused, 0, sizeof cases / sizeof *cases);
-    tcase_add_loop_test(tc, chunks_are_joined_for_a_caller_who_takes_them, 0, ROWS(chunked));
-    tcase_add_test(tc, it_does_not_matter_how_the_bytes_are_cut);
-    tcase_add_test(tc, the_end_completes_what_has_no_length_only);
-    tcase_add_test(tc, an_endless_head_is_refused);
-    tcase_add_test(tc, endless_interim_answers_are_refused);
-    return run_cases("cli", tc);
 }

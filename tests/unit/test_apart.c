@@ -29,7 +29,7 @@ static struct world_service *apart(uint32_t first, uint32_t second)
     return service;
 }
 
-START_TEST(each_of_them_is_scaled_by_itself)
+TEST(each_of_them_is_scaled_by_itself)
 {
     struct world_service *service = apart(3, 6);
 
@@ -46,9 +46,8 @@ START_TEST(each_of_them_is_scaled_by_itself)
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_RUNNING), 3);
     ck_assert_str_eq(world_zones(&world, service), "3 3 3");
 }
-END_TEST
 
-START_TEST(one_without_room_does_not_hold_up_the_others)
+TEST(one_without_room_does_not_hold_up_the_others)
 {
     struct world_service *service = apart(1, 0);
 
@@ -65,9 +64,8 @@ START_TEST(one_without_room_does_not_hold_up_the_others)
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 1);
 }
-END_TEST
 
-START_TEST(one_that_ends_is_noted_once_its_tasks_are_gone)
+TEST(one_that_ends_is_noted_once_its_tasks_are_gone)
 {
     struct world_service *service = apart(2, 2);
 
@@ -83,9 +81,8 @@ START_TEST(one_that_ends_is_noted_once_its_tasks_are_gone)
     ck_assert(!service->deployments[1].gone);
     ck_assert_uint_eq(world_running(&world, service), 2);
 }
-END_TEST
 
-START_TEST(they_leave_a_draining_worker_each_for_itself)
+TEST(they_leave_a_draining_worker_each_for_itself)
 {
     struct world_service *service = apart(6, 6);
 
@@ -99,9 +96,8 @@ START_TEST(they_leave_a_draining_worker_each_for_itself)
     ck_assert_uint_eq(world_count(&world, service, 1, VIEW_TASK_RUNNING), 6);
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_RUNNING), 6);
 }
-END_TEST
 
-START_TEST(all_of_them_go_with_the_service)
+TEST(all_of_them_go_with_the_service)
 {
     struct world_service *service = apart(2, 2);
 
@@ -112,17 +108,5 @@ START_TEST(all_of_them_go_with_the_service)
     ck_assert_uint_eq(world_staying(&world, service), 0);
     ck_assert_int_eq(service->status, VIEW_SERVICE_INACTIVE);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("apart");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_of_them_is_scaled_by_itself);
-    tcase_add_test(tc, one_without_room_does_not_hold_up_the_others);
-    tcase_add_test(tc, one_that_ends_is_noted_once_its_tasks_are_gone);
-    tcase_add_test(tc, they_leave_a_draining_worker_each_for_itself);
-    tcase_add_test(tc, all_of_them_go_with_the_service);
-    return run_cases("apart", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

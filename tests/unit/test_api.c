@@ -59,7 +59,7 @@ static const struct {
     {"POST of metrics", "POST /metrics HTTP/1.1\r\n" GOOD, "{}", 405, "MethodNotAllowed", "GET"},
 };
 
-START_TEST(bad_requests_are_answered_and_never_reach_the_core)
+TEST(bad_requests_are_answered_and_never_reach_the_core, .rows = ROWS(bad))
 {
     struct reply reply = ask(bad[_i].head, bad[_i].body);
 
@@ -67,7 +67,6 @@ START_TEST(bad_requests_are_answered_and_never_reach_the_core)
     ck_assert_int_eq(world.submitted, 0);
     free(reply.body);
 }
-END_TEST
 
 static const char *const fine[] = {
     POST GOOD,
@@ -76,14 +75,13 @@ static const char *const fine[] = {
         "CreateCluster"),
 };
 
-START_TEST(what_clients_send_in_other_ways_is_understood)
+TEST(what_clients_send_in_other_ways_is_understood, .rows = ROWS(fine))
 {
     struct reply reply = ask(fine[_i], "{\"clusterName\":\"c\",\"newMember\":{\"x\":[]}}");
 
     ck_assert_int_eq(reply.status, 200);
     free(reply.body);
 }
-END_TEST
 
 /* {"clusterName":"zipped"} */
 static const uint8_t zipped[] = {0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0x03, 0xab,
@@ -91,7 +89,7 @@ static const uint8_t zipped[] = {0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00,
                                  0x4d, 0x55, 0xb2, 0x52, 0xaa, 0xca, 0x2c, 0x28, 0x48, 0x4d, 0x51,
                                  0xaa, 0x05, 0x00, 0x3a, 0x24, 0xea, 0xb5, 0x18, 0x00, 0x00, 0x00};
 
-START_TEST(a_body_may_come_zipped)
+TEST(a_body_may_come_zipped)
 {
     int fd = dial();
     struct reply reply;
@@ -103,9 +101,8 @@ START_TEST(a_body_may_come_zipped)
     free(reply.body);
     close(fd);
 }
-END_TEST
 
-START_TEST(an_answer_has_its_type_and_an_id_of_its_own)
+TEST(an_answer_has_its_type_and_an_id_of_its_own)
 {
     struct reply one = ask(POST GOOD, "{}");
     struct reply two = ask(POST GOOD, "");
@@ -120,9 +117,8 @@ START_TEST(an_answer_has_its_type_and_an_id_of_its_own)
     free(one.body);
     free(two.body);
 }
-END_TEST
 
-START_TEST(a_body_may_have_a_mebibyte_and_no_more)
+TEST(a_body_may_have_a_mebibyte_and_no_more)
 {
     const size_t limit = 1u << 20;
     char *body = mem_zeroed(1, limit + 2);
@@ -147,9 +143,8 @@ START_TEST(a_body_may_have_a_mebibyte_and_no_more)
     free(body);
     close(fd);
 }
-END_TEST
 
-START_TEST(what_never_ends_is_cut_off)
+TEST(what_never_ends_is_cut_off)
 {
     const size_t piece = 1u << 20;
     char *body = mem_zeroed(1, piece);
@@ -166,9 +161,8 @@ START_TEST(what_never_ends_is_cut_off)
     free(body);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_head_beyond_the_limit_is_refused)
+TEST(a_head_beyond_the_limit_is_refused)
 {
     char *padding = mem_zeroed(1, 40000);
     char *head;
@@ -183,9 +177,8 @@ START_TEST(a_head_beyond_the_limit_is_refused)
     free(head);
     free(padding);
 }
-END_TEST
 
-START_TEST(no_leader_is_a_server_error_that_says_nothing_was_done)
+TEST(no_leader_is_a_server_error_that_says_nothing_was_done)
 {
     struct reply reply;
 
@@ -194,9 +187,8 @@ START_TEST(no_leader_is_a_server_error_that_says_nothing_was_done)
     ck_assert_refused(&reply, 500, "ServerException", "nothing was done");
     free(reply.body);
 }
-END_TEST
 
-START_TEST(an_unknown_outcome_is_a_server_error_that_says_so)
+TEST(an_unknown_outcome_is_a_server_error_that_says_so)
 {
     struct reply reply;
 
@@ -205,9 +197,8 @@ START_TEST(an_unknown_outcome_is_a_server_error_that_says_so)
     ck_assert_refused(&reply, 500, "ServerException", "may or may not");
     free(reply.body);
 }
-END_TEST
 
-START_TEST(the_status_page_names_the_leader)
+TEST(the_status_page_names_the_leader)
 {
     struct reply reply = ask("GET /cais/status HTTP/1.1\r\n", "");
     json_t *json = json_loads(reply.body, 0, NULL);
@@ -229,9 +220,8 @@ START_TEST(the_status_page_names_the_leader)
     json_decref(json);
     free(reply.body);
 }
-END_TEST
 
-START_TEST(metrics_count_answers_by_operation_and_status)
+TEST(metrics_count_answers_by_operation_and_status)
 {
     struct reply reply;
 
@@ -250,9 +240,8 @@ START_TEST(metrics_count_answers_by_operation_and_status)
         strstr(reply.body, "cais_api_requests_total{action=\"CreateCluster\",code=\"400\"} 1\n"));
     free(reply.body);
 }
-END_TEST
 
-START_TEST(a_read_is_stale_only_if_asked_for)
+TEST(a_read_is_stale_only_if_asked_for)
 {
     char *plain = head_of("ListClusters", "");
     char *stale = head_of("ListClusters", "X-Cais-Consistency: stale\r\n");
@@ -268,9 +257,8 @@ START_TEST(a_read_is_stale_only_if_asked_for)
     free(plain);
     free(stale);
 }
-END_TEST
 
-START_TEST(a_connection_serves_many_requests)
+TEST(a_connection_serves_many_requests)
 {
     int fd = dial();
 
@@ -285,7 +273,6 @@ START_TEST(a_connection_serves_many_requests)
     ck_assert_int_eq(world.submitted, 50);
     close(fd);
 }
-END_TEST
 
 enum { CLIENTS = 64, REQUESTS = 5 };
 
@@ -307,7 +294,7 @@ static void *client(void *context)
     return NULL;
 }
 
-START_TEST(many_clients_at_once_are_all_answered)
+TEST(many_clients_at_once_are_all_answered)
 {
     pthread_t threads[CLIENTS];
     size_t numbers[CLIENTS];
@@ -320,7 +307,6 @@ START_TEST(many_clients_at_once_are_all_answered)
         pthread_join(threads[i], NULL);
     ck_assert_int_eq(world.submitted, CLIENTS * REQUESTS);
 }
-END_TEST
 
 enum { TOO_MANY = LIMIT_API_CONNECTIONS + 100 };
 
@@ -331,7 +317,7 @@ static bool is_answered(int fd, int timeout_ms)
     return poll(&waiting, 1, timeout_ms) == 1;
 }
 
-START_TEST(who_comes_when_all_places_are_taken_waits_for_one)
+TEST(who_comes_when_all_places_are_taken_waits_for_one)
 {
     const rlim_t most = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024; /* Both ends are ours. */
     struct rlimit files = {most, most};
@@ -358,9 +344,8 @@ START_TEST(who_comes_when_all_places_are_taken_waits_for_one)
     for (int i = TOO_MANY - (int)LIMIT_API_CONNECTIONS; i < TOO_MANY; i++)
         close(fds[i]);
 }
-END_TEST
 
-START_TEST(a_client_that_went_away_does_no_harm)
+TEST(a_client_that_went_away_does_no_harm)
 {
     struct reply reply;
     int fd = dial();
@@ -375,10 +360,9 @@ START_TEST(a_client_that_went_away_does_no_harm)
     ck_assert_int_eq(reply.status, 200);
     free(reply.body);
 }
-END_TEST
 
 /* The core wakes a thread for the first of its answers alone, whose client may be gone. */
-START_TEST(answers_that_are_ready_together_do_not_depend_on_the_first)
+TEST(answers_that_are_ready_together_do_not_depend_on_the_first)
 {
     const struct linger reset = {.l_onoff = 1};
     int fds[CLIENTS];
@@ -402,9 +386,8 @@ START_TEST(answers_that_are_ready_together_do_not_depend_on_the_first)
         close(fds[i]);
     }
 }
-END_TEST
 
-START_TEST(closing_cuts_loose_what_the_core_still_has)
+TEST(closing_cuts_loose_what_the_core_still_has)
 {
     int fds[4];
 
@@ -423,9 +406,8 @@ START_TEST(closing_cuts_loose_what_the_core_still_has)
     world_hold(false);
     world_await(&world.finished, 4);
 }
-END_TEST
 
-START_TEST(the_same_address_cannot_be_had_twice)
+TEST(the_same_address_cannot_be_had_twice)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
@@ -436,7 +418,6 @@ START_TEST(the_same_address_cannot_be_had_twice)
     ck_assert_int_eq(api_open(&config, &second), -EADDRINUSE);
     ck_assert_ptr_null(second);
 }
-END_TEST
 
 /* ---- two that need another core */
 
@@ -446,7 +427,7 @@ static void submit_at_once(struct core *core, struct call *call)
     world_finish(call, NO_OUTCOME);
 }
 
-START_TEST(an_answer_may_come_before_submit_returns)
+TEST(an_answer_may_come_before_submit_returns, .in = "other cores")
 {
     struct reply reply;
 
@@ -457,9 +438,8 @@ START_TEST(an_answer_may_come_before_submit_returns)
     free(reply.body);
     world_close();
 }
-END_TEST
 
-START_TEST(before_bootstrap_the_answer_says_so)
+TEST(before_bootstrap_the_answer_says_so, .in = "other cores")
 {
     struct reply reply;
     char *head = head_of("ListClusters", "");
@@ -471,7 +451,6 @@ START_TEST(before_bootstrap_the_answer_says_so)
     free(head);
     world_close();
 }
-END_TEST
 
 #define FORM "Content-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"
 #define SIGNED_FOR(service)                                                                        \
@@ -479,7 +458,7 @@ END_TEST
           "Signature=" HEX32 HEX32 "\r\nX-Amz-Date: 20260801T000000Z\r\n"
 
 /* Terraform's first call, and others: their clients read XML. */
-START_TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
+TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
 {
     static const struct {
         const char *head, *body, *says;
@@ -505,9 +484,8 @@ START_TEST(what_is_not_served_is_named_in_the_form_that_its_clients_read)
         free(reply.body);
     }
 }
-END_TEST
 
-START_TEST(an_absolute_uri_is_its_path)
+TEST(an_absolute_uri_is_its_path)
 {
     struct reply reply = ask("POST http://localhost:4510/ HTTP/1.1\r\n" GOOD, "{}");
 
@@ -517,44 +495,6 @@ START_TEST(an_absolute_uri_is_its_path)
     ck_assert_int_eq(reply.status, 200);
     free(reply.body);
 }
-END_TEST
 
-static TCase *at_work(void)
-{
-    TCase *tc = tcase_create("at work");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_loop_test(tc, bad_requests_are_answered_and_never_reach_the_core, 0,
-                        (int)(sizeof bad / sizeof bad[0]));
-    tcase_add_loop_test(tc, what_clients_send_in_other_ways_is_understood, 0,
-                        (int)(sizeof fine / sizeof fine[0]));
-    tcase_add_test(tc, a_body_may_come_zipped);
-    tcase_add_test(tc, an_answer_has_its_type_and_an_id_of_its_own);
-    tcase_add_test(tc, what_is_not_served_is_named_in_the_form_that_its_clients_read);
-    tcase_add_test(tc, an_absolute_uri_is_its_path);
-    tcase_add_test(tc, a_body_may_have_a_mebibyte_and_no_more);
-    tcase_add_test(tc, what_never_ends_is_cut_off);
-    tcase_add_test(tc, a_head_beyond_the_limit_is_refused);
-    tcase_add_test(tc, no_leader_is_a_server_error_that_says_nothing_was_done);
-    tcase_add_test(tc, an_unknown_outcome_is_a_server_error_that_says_so);
-    tcase_add_test(tc, the_status_page_names_the_leader);
-    tcase_add_test(tc, metrics_count_answers_by_operation_and_status);
-    tcase_add_test(tc, a_read_is_stale_only_if_asked_for);
-    tcase_add_test(tc, a_connection_serves_many_requests);
-    tcase_add_test(tc, many_clients_at_once_are_all_answered);
-    tcase_add_test(tc, who_comes_when_all_places_are_taken_waits_for_one);
-    tcase_add_test(tc, a_client_that_went_away_does_no_harm);
-    tcase_add_test(tc, answers_that_are_ready_together_do_not_depend_on_the_first);
-    tcase_add_test(tc, closing_cuts_loose_what_the_core_still_has);
-    tcase_add_test(tc, the_same_address_cannot_be_had_twice);
-    return tc;
-}
-
-int main(void)
-{
-    TCase *tc = tcase_create("other cores");
-
-    tcase_add_test(tc, an_answer_may_come_before_submit_returns);
-    tcase_add_test(tc, before_bootstrap_the_answer_says_so);
-    return run_cases("api", at_work(), tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);
+CASE("other cores");

@@ -17,7 +17,7 @@ static const char *insights_of(const char *cluster)
     return value;
 }
 
-START_TEST(what_is_set_is_listed_until_it_is_deleted)
+TEST(what_is_set_is_listed_until_it_is_deleted)
 {
     json_t *json = ecs_ok("ListAccountSettings", "{}");
 
@@ -45,9 +45,8 @@ START_TEST(what_is_set_is_listed_until_it_is_deleted)
     ck_assert_str_eq(text_at(json, "settings.0.value"), "disabled");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(they_are_listed_in_pages)
+TEST(they_are_listed_in_pages)
 {
     json_t *json = ecs_ok("ListAccountSettings", "{\"effectiveSettings\":true,\"maxResults\":7}");
     json_t *next = ecs_ok("ListAccountSettings",
@@ -60,9 +59,8 @@ START_TEST(they_are_listed_in_pages)
     json_decref(json);
     json_decref(next);
 }
-END_TEST
 
-START_TEST(new_clusters_have_the_accounts_insights)
+TEST(new_clusters_have_the_accounts_insights)
 {
     do_ok("CreateCluster", "{\"clusterName\":\"early\"}");
     do_ok("PutAccountSettingDefault", SETTING("containerInsights", "enabled"));
@@ -73,10 +71,9 @@ START_TEST(new_clusters_have_the_accounts_insights)
     ck_assert_str_eq(insights_of("late"), "enabled");
     ck_assert_str_eq(insights_of("own"), "disabled");
 }
-END_TEST
 
 /* No client can make one, but a log can hold it. */
-START_TEST(one_without_a_name_is_passed_over)
+TEST(one_without_a_name_is_passed_over)
 {
     Ecs__KeyValuePair nameless = ECS__KEY_VALUE_PAIR__INIT, *all[] = {&nameless};
     scope(txn_abort) struct txn *txn = NULL;
@@ -95,7 +92,6 @@ START_TEST(one_without_a_name_is_passed_over)
     do_ok("PutAccountSetting", SETTING("awsvpcTrunking", "enabled"));
     ck_assert_str_eq(insights_of("one"), "(absent)");
 }
-END_TEST
 
 static const struct {
     const char *operation, *request, *why;
@@ -115,22 +111,10 @@ static const struct {
     {"ListAccountSettings", "{\"nextToken\":\"x\"}", "Invalid token"},
 };
 
-START_TEST(what_they_cannot_be_is_refused)
+TEST(what_they_cannot_be_is_refused, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].operation, refused[_i].request, "InvalidParameterException",
                           refused[_i].why);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("account_setting");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, what_is_set_is_listed_until_it_is_deleted);
-    tcase_add_test(tc, they_are_listed_in_pages);
-    tcase_add_test(tc, new_clusters_have_the_accounts_insights);
-    tcase_add_test(tc, one_without_a_name_is_passed_over);
-    tcase_add_loop_test(tc, what_they_cannot_be_is_refused, 0, sizeof refused / sizeof *refused);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

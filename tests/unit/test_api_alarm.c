@@ -95,7 +95,7 @@ static const char *const whole =
     "2,"
     "\"TreatMissingData\":\"notBreaching\"," TERMS "}";
 
-START_TEST(an_alarm_reads_as_it_was_written)
+TEST(an_alarm_reads_as_it_was_written)
 {
     json_t *asked = json_loads(whole, 0, NULL), *json, *alarm, *value;
     const char *member;
@@ -118,9 +118,8 @@ START_TEST(an_alarm_reads_as_it_was_written)
     json_decref(json);
     json_decref(asked);
 }
-END_TEST
 
-START_TEST(what_was_not_written_is_not_there)
+TEST(what_was_not_written_is_not_there)
 {
     static const char *const absent[] = {
         "AlarmDescription", "Unit",    "DatapointsToAlarm", "TreatMissingData",
@@ -141,9 +140,8 @@ START_TEST(what_was_not_written_is_not_there)
     ck_assert(json_is_true(json_object_get(alarm, "ActionsEnabled")));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(another_form_keeps_state_and_tags)
+TEST(another_form_keeps_state_and_tags)
 {
     json_t *json;
 
@@ -169,7 +167,6 @@ START_TEST(another_form_keeps_state_and_tags)
     refuses("ListTagsForResource", "{\"ResourceARN\":\"" ALARM_ARN "b\"}",
             "ResourceNotFoundException", "b");
 }
-END_TEST
 
 /* ---- refusals */
 
@@ -223,11 +220,10 @@ static const struct {
     {"DeleteAlarms", "{\"AlarmNames\":[]}", "ValidationError", "AlarmNames"},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
 {
     refuses(refusals[_i].operation, refusals[_i].body, refusals[_i].code, refusals[_i].why);
 }
-END_TEST
 
 /* ---- what a change does */
 
@@ -281,7 +277,7 @@ static void listen_up(struct heard *out)
     ck_assert_int_eq(table_topic_messages(txn, 0, hear, out), 0);
 }
 
-START_TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
+TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
 {
     scope(heard_fini) struct heard heard = {0};
 
@@ -314,9 +310,8 @@ START_TEST(a_change_is_told_to_topics_as_cloudwatch_tells_it)
     listen_up(&heard);
     ck_assert_uint_eq(heard.count, 2); /* The same one again. */
 }
-END_TEST
 
-START_TEST(history_has_what_happened)
+TEST(history_has_what_happened)
 {
     json_t *json, *data;
 
@@ -354,9 +349,8 @@ START_TEST(history_has_what_happened)
     json_decref(data);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(composite_alarms_follow_from_others)
+TEST(composite_alarms_follow_from_others)
 {
     put_alarm("a");
     put_alarm("b");
@@ -381,9 +375,8 @@ START_TEST(composite_alarms_follow_from_others)
     change("DeleteAlarms", "{\"AlarmNames\":[\"above\"]}");
     change("DeleteAlarms", "{\"AlarmNames\":[\"both\",\"a\",\"b\",\"none\"]}");
 }
-END_TEST
 
-START_TEST(alarms_are_found_by_what_is_asked)
+TEST(alarms_are_found_by_what_is_asked)
 {
     static const struct {
         const char *body, *first;
@@ -434,20 +427,5 @@ START_TEST(alarms_are_found_by_what_is_asked)
     ck_assert_uint_eq(json_array_size(json_object_get(json, "MetricAlarms")), 0);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *operations = tcase_create("alarms");
-
-    tcase_add_checked_fixture(operations, world_open, world_close);
-    tcase_add_test(operations, an_alarm_reads_as_it_was_written);
-    tcase_add_test(operations, what_was_not_written_is_not_there);
-    tcase_add_test(operations, another_form_keeps_state_and_tags);
-    tcase_add_loop_test(operations, what_makes_no_sense_is_refused, 0, ROWS(refusals));
-    tcase_add_test(operations, a_change_is_told_to_topics_as_cloudwatch_tells_it);
-    tcase_add_test(operations, history_has_what_happened);
-    tcase_add_test(operations, composite_alarms_follow_from_others);
-    tcase_add_test(operations, alarms_are_found_by_what_is_asked);
-    return run_cases("api_alarm", operations);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -212,7 +212,7 @@ static void tear_down(void)
 
 /* ---- tasks */
 
-START_TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
+TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
 {
     const char *groups = TEXT("'%s','sg-0123abcd','%s'", group, group);
     const char *id = run_in(
@@ -232,9 +232,8 @@ START_TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
     ck_assert_str_eq(attachment->group_ids[is_first], group);
     ck_assert(attachment->public_address && !attachment->ipv6);
 }
-END_TEST
 
-START_TEST(a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers)
+TEST(a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers)
 {
     static const struct {
         const char *sources;
@@ -257,9 +256,8 @@ START_TEST(a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers)
         message_free(&packets->base);
     }
 }
-END_TEST
 
-START_TEST(a_task_has_ipv6_if_its_subnet_has)
+TEST(a_task_has_ipv6_if_its_subnet_has)
 {
     const char *block = element(
         ec2(200, TEXT("AssociateVpcCidrBlock&VpcId=%s&AmazonProvidedIpv6CidrBlock=true", vpc)),
@@ -272,9 +270,8 @@ START_TEST(a_task_has_ipv6_if_its_subnet_has)
     map = map_since(NULL);
     ck_assert(map->cohorts[0]->attachment->ipv6);
 }
-END_TEST
 
-START_TEST(a_task_shows_its_subnet_as_it_was_named)
+TEST(a_task_shows_its_subnet_as_it_was_named)
 {
     const char *by_id = keep(subnet_id_of_zone("us-east-1a"));
     const char *const rows[][2] = {{subnet_a, subnet_a},
@@ -290,9 +287,8 @@ START_TEST(a_task_shows_its_subnet_as_it_was_named)
                          rows[i][1]);
     }
 }
-END_TEST
 
-START_TEST(what_is_not_there_or_of_another_vpc_is_refused)
+TEST(what_is_not_there_or_of_another_vpc_is_refused)
 {
     const char *const rows[][2] = {
         {network("'" NO_SUBNET "'", "", ""), "InvalidSubnetID.NotFound"},
@@ -315,9 +311,8 @@ START_TEST(what_is_not_there_or_of_another_vpc_is_refused)
             ck_assert_ecs_refused(calls[j][0], JSON("{%s,%s}", calls[j][1], rows[i][0]),
                                   "InvalidParameterException", rows[i][1]);
 }
-END_TEST
 
-START_TEST(other_zones_and_workers_that_cannot_filter_get_no_task)
+TEST(other_zones_and_workers_that_cannot_filter_get_no_task)
 {
     json_t *json;
 
@@ -331,11 +326,10 @@ START_TEST(other_zones_and_workers_that_cannot_filter_get_no_task)
     ck_assert_str_eq(text_at(json, "failures.1.reason"), "LOCATION");
     json_decref(json);
 }
-END_TEST
 
 /* ---- services */
 
-START_TEST(tasks_are_in_the_network_of_their_own_deployment)
+TEST(tasks_are_in_the_network_of_their_own_deployment)
 {
     scope(map_free) Network__Map *map = NULL;
     char ids[WORLD_WORKERS][33];
@@ -353,9 +347,8 @@ START_TEST(tasks_are_in_the_network_of_their_own_deployment)
         ck_assert_str_eq(map->cohorts[i]->attachment->group_ids[0],
                          map->cohorts[i]->addresses[0] == 0x0a400002 ? group : default_group());
 }
-END_TEST
 
-START_TEST(a_service_is_told_once_a_deployment_that_processes_are_not_filtered)
+TEST(a_service_is_told_once_a_deployment_that_processes_are_not_filtered)
 {
     char ids[WORLD_WORKERS][33];
 
@@ -372,11 +365,10 @@ START_TEST(a_service_is_told_once_a_deployment_that_processes_are_not_filtered)
     report_address(ids[0], 1, "127.128.0.4");
     ck_assert_uint_eq(events_with("it is a plain process"), 2);
 }
-END_TEST
 
 /* This cluster was upgraded, so its default group lets everything pass until somebody changes it.
  */
-START_TEST(a_worker_that_cannot_filter_is_named_only_if_the_groups_would)
+TEST(a_worker_that_cannot_filter_is_named_only_if_the_groups_would)
 {
     char ids[WORLD_WORKERS][33];
 
@@ -391,9 +383,8 @@ START_TEST(a_worker_that_cannot_filter_is_named_only_if_the_groups_would)
     report_address(ids[1], 2, "10.64.4.2");
     ck_assert_uint_eq(events_with("the worker w2 cannot filter"), 1);
 }
-END_TEST
 
-START_TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
+TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
 {
     const char *acl =
         element(ec2(200, "DescribeNetworkAcls&Filter.1.Name=vpc-id&Filter.1.Value.1=" VPC_ID),
@@ -409,7 +400,6 @@ START_TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
     report_address(ids[0], 1, "10.64.0.2");
     ck_assert_uint_eq(events_with("network ACLs do not filter"), 1);
 }
-END_TEST
 
 /* Whoever reads all resources fails at this one. */
 static void set_unreadable_resource(bool is_there)
@@ -427,7 +417,7 @@ static void set_unreadable_resource(bool is_there)
     ck_assert_int_eq(txn_commit(txn), 0);
 }
 
-START_TEST(the_start_of_a_task_reads_its_own_groups_alone)
+TEST(the_start_of_a_task_reads_its_own_groups_alone)
 {
     char ids[WORLD_WORKERS][33];
 
@@ -439,9 +429,8 @@ START_TEST(the_start_of_a_task_reads_its_own_groups_alone)
     set_unreadable_resource(false);
     ck_assert_uint_eq(events_with("do not filter"), 0);
 }
-END_TEST
 
-START_TEST(a_public_address_in_a_private_subnet_is_said_not_to_be_reached)
+TEST(a_public_address_in_a_private_subnet_is_said_not_to_be_reached)
 {
     const char *gateway = element(ec2(200, "CreateInternetGateway"), "internetGatewayId");
     const char *table =
@@ -456,9 +445,8 @@ START_TEST(a_public_address_in_a_private_subnet_is_said_not_to_be_reached)
     do_ok("UpdateService", JSON("{'service':'web','forceNewDeployment':true}"));
     ck_assert_uint_eq(events_with("are not reached"), 1);
 }
-END_TEST
 
-START_TEST(a_service_is_told_of_a_target_group_in_another_vpc)
+TEST(a_service_is_told_of_a_target_group_in_another_vpc)
 {
     const char *targets = keep(make_group("web", ",'TargetType':'ip'"));
 
@@ -468,9 +456,8 @@ START_TEST(a_service_is_told_of_a_target_group_in_another_vpc)
                         own_network(), targets));
     ck_assert_uint_eq(events_with("the target group web is in " VPC_ID), 1);
 }
-END_TEST
 
-START_TEST(an_express_service_has_its_load_balancer_in_its_vpc)
+TEST(an_express_service_has_its_load_balancer_in_its_vpc)
 {
     static const char begin[] = "'serviceName':'hello','infrastructureRoleArn':'infra','"
                                 "primaryContainer':{'image':'nginx'}";
@@ -487,7 +474,6 @@ START_TEST(an_express_service_has_its_load_balancer_in_its_vpc)
     ck_assert_uint_eq(count_at(json, "LoadBalancers.0.AvailabilityZones"), 2);
     ck_assert_str_eq(keep(text_taken(json, "LoadBalancers.0.VpcId")), vpc);
 }
-END_TEST
 
 /* ---- load balancers */
 
@@ -528,7 +514,7 @@ static void report_unhealthy(const char *task_id, const char *reason)
     target_group_record_free(targets);
 }
 
-START_TEST(a_target_that_times_out_behind_groups_is_told_whom_they_have_to_admit)
+TEST(a_target_that_times_out_behind_groups_is_told_whom_they_have_to_admit)
 {
     const char *targets = keep(make_group("web", TEXT(",'VpcId':'%s','TargetType':'ip'", vpc)));
     char ids[WORLD_WORKERS][33];
@@ -552,9 +538,8 @@ START_TEST(a_target_that_times_out_behind_groups_is_told_whom_they_have_to_admit
     ck_assert_uint_eq(events_with("is unhealthy in"), 2);
     ck_assert_uint_eq(events_with("have to admit"), 1);
 }
-END_TEST
 
-START_TEST(a_load_balancer_is_in_the_vpc_and_zones_of_its_subnets)
+TEST(a_load_balancer_is_in_the_vpc_and_zones_of_its_subnets)
 {
     json_t *json =
         balancing_ok("DescribeLoadBalancers", "{'LoadBalancerArns':['%s']}", make_front(""));
@@ -567,9 +552,8 @@ START_TEST(a_load_balancer_is_in_the_vpc_and_zones_of_its_subnets)
                      is_a ? "us-east-1a" : "us-east-1b");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_load_balancer_takes_nothing_of_another_vpc)
+TEST(a_load_balancer_takes_nothing_of_another_vpc)
 {
     const char *front = make_front("");
 
@@ -594,9 +578,8 @@ START_TEST(a_load_balancer_takes_nothing_of_another_vpc)
                       "'Type':'forward','TargetGroupArn':'%s'}]}",
                       front, keep(make_group("usual", "")));
 }
-END_TEST
 
-START_TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
+TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
 {
     const char *front = make_front("");
     scope(map_free) Network__Map *open = NULL;
@@ -622,7 +605,6 @@ START_TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
     ck_assert_str_eq(node->listeners[1]->address, "192.0.2.100");
     ck_assert_uint_eq(node->listeners[1]->port, 80);
 }
-END_TEST
 
 /* Whether workers are sent the layout again. Brings *map up to date. */
 static bool layout_comes(Network__Map **map)
@@ -634,7 +616,7 @@ static bool layout_comes(Network__Map **map)
     return comes;
 }
 
-START_TEST(the_layout_comes_again_when_nodes_or_listeners_change_and_only_then)
+TEST(the_layout_comes_again_when_nodes_or_listeners_change_and_only_then)
 {
     const char *front = make_front(TEXT("'%s'", group)), *targets = make_targets();
     scope(map_free) Network__Map *map = map_since(NULL);
@@ -662,7 +644,6 @@ START_TEST(the_layout_comes_again_when_nodes_or_listeners_change_and_only_then)
     ck_assert(layout_comes(&map));
     ck_assert_uint_eq(map->layout->n_nodes, 0);
 }
-END_TEST
 
 /* ---- workers */
 
@@ -673,7 +654,7 @@ static const char *groups_attribute(int worker, const char *value)
                 value, worker);
 }
 
-START_TEST(an_attribute_puts_a_worker_into_groups)
+TEST(an_attribute_puts_a_worker_into_groups)
 {
     scope(map_free) Network__Map *map = NULL;
 
@@ -687,9 +668,8 @@ START_TEST(an_attribute_puts_a_worker_into_groups)
     ck_assert(map_merge(&map, map_since(map)));
     ck_assert_uint_eq(map->peers[0]->n_group_ids, 0);
 }
-END_TEST
 
-START_TEST(groups_that_would_not_filter_are_refused_for_a_worker)
+TEST(groups_that_would_not_filter_are_refused_for_a_worker)
 {
     go_back(2);
     ck_assert_ecs_refused("PutAttributes", groups_attribute(1, NO_GROUP),
@@ -699,7 +679,6 @@ START_TEST(groups_that_would_not_filter_are_refused_for_a_worker)
     ck_assert_ecs_refused("PutAttributes", groups_attribute(2, group), "InvalidParameterException",
                           "w2 cannot filter");
 }
-END_TEST
 
 /* ---- what is in use */
 
@@ -711,7 +690,7 @@ static void ck_assert_in_use(const char *request, const char *by)
     ck_assert_has(answer, by);
 }
 
-START_TEST(what_is_in_use_is_not_deleted)
+TEST(what_is_in_use_is_not_deleted)
 {
     const char *delete_subnet = TEXT("DeleteSubnet&SubnetId=%s", subnet_a);
     const char *delete_group = TEXT("DeleteSecurityGroup&GroupId=%s", group);
@@ -733,7 +712,6 @@ START_TEST(what_is_in_use_is_not_deleted)
     do_ok("DeleteAttributes", groups_attribute(1, "any"));
     ec2(200, delete_group);
 }
-END_TEST
 
 /* ---- network interfaces */
 
@@ -752,7 +730,7 @@ static size_t interfaces_with(const char *name, const char *value)
     return interfaces(TEXT("&Filter.1.Name=%s&Filter.1.Value.1=%s", name, value));
 }
 
-START_TEST(a_task_has_a_network_interface_while_it_has_an_address)
+TEST(a_task_has_a_network_interface_while_it_has_an_address)
 {
     State__NetworkInterface interface = STATE__NETWORK_INTERFACE__INIT;
     const char *task = run_in(own_network()), *answer;
@@ -784,9 +762,8 @@ START_TEST(a_task_has_a_network_interface_while_it_has_an_address)
     ck_assert_uint_eq(interfaces(""), 0);
     ck_assert_str_eq(element(ec2(400, ask_by_id), "Code"), "InvalidNetworkInterfaceID.NotFound");
 }
-END_TEST
 
-START_TEST(network_interfaces_are_filtered_and_paged)
+TEST(network_interfaces_are_filtered_and_paged)
 {
     const char *token;
 
@@ -802,11 +779,10 @@ START_TEST(network_interfaces_are_filtered_and_paged)
     token = element(ec2(200, "DescribeNetworkInterfaces&MaxResults=5"), "nextToken");
     ck_assert_uint_eq(interfaces(TEXT("&MaxResults=5&NextToken=%s", token)), 2);
 }
-END_TEST
 
 /* ---- what was there before level 2 */
 
-START_TEST(nothing_is_said_of_a_default_group_that_is_open_at_first_or_again)
+TEST(nothing_is_said_of_a_default_group_that_is_open_at_first_or_again, .in = "first level")
 {
     static const char all_in[] =
         "SecurityGroupIngress&GroupId=" DEFAULT_GROUP_ID "&IpProtocol=-1&CidrIp=0.0.0.0/0";
@@ -823,9 +799,8 @@ START_TEST(nothing_is_said_of_a_default_group_that_is_open_at_first_or_again)
     report_address(ids[1], 2, "10.64.4.2");
     ck_assert_uint_eq(events_with("do not filter"), 0);
 }
-END_TEST
 
-START_TEST(a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen)
+TEST(a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen, .in = "first level")
 {
     const char *task = run_in(network("'subnet-us-east-1a'", "", "")), *answer;
     scope(txn_abort) struct txn *txn = NULL;
@@ -842,39 +817,6 @@ START_TEST(a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen
     ck_assert_int_eq(table_task(txn, 1, &record), 0);
     ck_assert_ptr_null(record->attachment);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_attachment"), *earlier = tcase_create("first level");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_is_in_the_subnet_of_its_zone_and_in_its_groups);
-    tcase_add_test(tc, a_fault_s_source_means_the_tasks_of_the_subnets_that_it_covers);
-    tcase_add_test(tc, a_task_has_ipv6_if_its_subnet_has);
-    tcase_add_test(tc, a_task_shows_its_subnet_as_it_was_named);
-    tcase_add_test(tc, what_is_not_there_or_of_another_vpc_is_refused);
-    tcase_add_test(tc, other_zones_and_workers_that_cannot_filter_get_no_task);
-    tcase_add_test(tc, tasks_are_in_the_network_of_their_own_deployment);
-    tcase_add_test(tc, a_service_is_told_once_a_deployment_that_processes_are_not_filtered);
-    tcase_add_test(tc, a_worker_that_cannot_filter_is_named_only_if_the_groups_would);
-    tcase_add_test(tc, a_worker_that_cannot_filter_is_named_if_an_acl_would);
-    tcase_add_test(tc, the_start_of_a_task_reads_its_own_groups_alone);
-    tcase_add_test(tc, a_public_address_in_a_private_subnet_is_said_not_to_be_reached);
-    tcase_add_test(tc, a_service_is_told_of_a_target_group_in_another_vpc);
-    tcase_add_test(tc, an_express_service_has_its_load_balancer_in_its_vpc);
-    tcase_add_test(tc, a_target_that_times_out_behind_groups_is_told_whom_they_have_to_admit);
-    tcase_add_test(tc, a_load_balancer_is_in_the_vpc_and_zones_of_its_subnets);
-    tcase_add_test(tc, a_load_balancer_takes_nothing_of_another_vpc);
-    tcase_add_test(tc, nodes_are_members_and_only_made_groups_guard_their_listeners);
-    tcase_add_test(tc, the_layout_comes_again_when_nodes_or_listeners_change_and_only_then);
-    tcase_add_test(tc, an_attribute_puts_a_worker_into_groups);
-    tcase_add_test(tc, groups_that_would_not_filter_are_refused_for_a_worker);
-    tcase_add_test(tc, what_is_in_use_is_not_deleted);
-    tcase_add_test(tc, a_task_has_a_network_interface_while_it_has_an_address);
-    tcase_add_test(tc, network_interfaces_are_filtered_and_paged);
-    tcase_add_checked_fixture(earlier, set_up_first_level, tear_down);
-    tcase_add_test(earlier, a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen);
-    tcase_add_test(earlier, nothing_is_said_of_a_default_group_that_is_open_at_first_or_again);
-    return run_cases("api_attachment", tc, earlier);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("first level", .set_up = set_up_first_level, .tear_down = tear_down);

@@ -19,7 +19,7 @@ static void put(const char *digit, const char *name, const char *value)
                        name, value, digit));
 }
 
-START_TEST(what_is_put_is_told_and_shown_and_deleted)
+TEST(what_is_put_is_told_and_shown_and_deleted)
 {
     json_t *json =
         ecs_ok("PutAttributes", "{\"attributes\":[{\"name\":\"stack\",\"value\":\"prod\","
@@ -50,7 +50,6 @@ START_TEST(what_is_put_is_told_and_shown_and_deleted)
     ck_assert_uint_eq(count_at(json, "attributes"), 0);
     json_decref(json);
 }
-END_TEST
 
 #define PUT(inner) "{\"attributes\":[{" inner "}]}"
 
@@ -86,14 +85,13 @@ static const struct {
      "InvalidParameterException", "Invalid filter: column 17: expected one of"},
 };
 
-START_TEST(what_ecs_refuses_is_refused)
+TEST(what_ecs_refuses_is_refused, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, refused[_i].type,
                           refused[_i].piece);
 }
-END_TEST
 
-START_TEST(an_instance_has_ten_of_its_user_s_attributes)
+TEST(an_instance_has_ten_of_its_user_s_attributes)
 {
     char name[8];
 
@@ -106,7 +104,6 @@ START_TEST(an_instance_has_ten_of_its_user_s_attributes)
                           PUT("\"name\":\"a10\",\"targetId\":\"" INSTANCE("1") "\""),
                           "AttributeLimitExceededException", "10");
 }
-END_TEST
 
 /* The digit that tells an instance from others. */
 static char digit_of(const char *arn)
@@ -143,7 +140,7 @@ static void list_by(int page, struct buffer *out)
     }
 }
 
-START_TEST(attributes_are_listed_in_pages_of_any_size)
+TEST(attributes_are_listed_in_pages_of_any_size)
 {
     static const char expected[] =
         "a@1 ecs.availability-zone@1 ecs.cpu-architecture@1 zeal@1 ecs.availability-zone@2 "
@@ -159,9 +156,8 @@ START_TEST(attributes_are_listed_in_pages_of_any_size)
         ck_assert_str_eq(buffer_text(&got), expected);
     }
 }
-END_TEST
 
-START_TEST(attributes_are_listed_by_name_and_value)
+TEST(attributes_are_listed_by_name_and_value)
 {
     json_t *json;
 
@@ -177,7 +173,6 @@ START_TEST(attributes_are_listed_by_name_and_value)
     ck_assert_uint_eq(count_at(json, "attributes"), 2);
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *filter;
@@ -196,7 +191,7 @@ static const struct {
     {"not(task:group == batch)", "3"},
 };
 
-START_TEST(instances_are_filtered_by_the_query_language)
+TEST(instances_are_filtered_by_the_query_language, .rows = ROWS(filters))
 {
     char got[8] = "";
     json_t *json;
@@ -214,18 +209,5 @@ START_TEST(instances_are_filtered_by_the_query_language)
     ck_assert_msg(strcmp(got, filters[_i].instances) == 0, "%s: %s", filters[_i].filter, got);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tests = tcase_create("attributes");
-
-    tcase_add_checked_fixture(tests, set_up, world_close);
-    tcase_add_test(tests, what_is_put_is_told_and_shown_and_deleted);
-    tcase_add_loop_test(tests, what_ecs_refuses_is_refused, 0, ROWS(refused));
-    tcase_add_test(tests, an_instance_has_ten_of_its_user_s_attributes);
-    tcase_add_test(tests, attributes_are_listed_in_pages_of_any_size);
-    tcase_add_test(tests, attributes_are_listed_by_name_and_value);
-    tcase_add_loop_test(tests, instances_are_filtered_by_the_query_language, 0, ROWS(filters));
-    return run_cases("api_attribute", tests);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -18,7 +18,7 @@ static void ck_assert_text(json_t *json, const char *path, const char *expected)
                   text_at(json, path), expected);
 }
 
-START_TEST(a_load_balancer_is_made_shown_and_deleted)
+TEST(a_load_balancer_is_made_shown_and_deleted)
 {
     char *arn = make_balancer("web", ""), *again = make_balancer("web", "");
     json_t *json = balancing_ok("DescribeLoadBalancers", "{'Names':['web']}");
@@ -45,7 +45,6 @@ START_TEST(a_load_balancer_is_made_shown_and_deleted)
     free(arn);
     free(again);
 }
-END_TEST
 
 static const struct {
     const char *request, *code, *piece;
@@ -69,12 +68,11 @@ static const struct {
      "IpamPools is not supported by Cais."},
 };
 
-START_TEST(what_cannot_be_made_is_refused_by_name)
+TEST(what_cannot_be_made_is_refused_by_name, .rows = ROWS(wrong))
 {
     ck_assert_refuses("CreateLoadBalancer", wrong[_i].code, wrong[_i].piece, "%s",
                       wrong[_i].request);
 }
-END_TEST
 
 /* The zones of a load balancer with these members, as "us-east-1a us-east-1b ". */
 static void ck_assert_zones(const char *name, const char *more, const char *expected)
@@ -92,7 +90,7 @@ static void ck_assert_zones(const char *name, const char *more, const char *expe
     json_decref(json);
 }
 
-START_TEST(its_subnets_say_in_which_zones_it_is)
+TEST(its_subnets_say_in_which_zones_it_is)
 {
     char *id = subnet_id_of_zone("us-east-1b"), *by_id = mem_format("'Subnets':['%s']", id);
     char *arn = make_balancer("set", "");
@@ -112,9 +110,8 @@ START_TEST(its_subnets_say_in_which_zones_it_is)
     free(by_id);
     free(arn);
 }
-END_TEST
 
-START_TEST(security_groups_are_taken_and_shown)
+TEST(security_groups_are_taken_and_shown)
 {
     char *arn = make_balancer("web", "");
     json_t *json = balancing_ok("DescribeLoadBalancers", "{'LoadBalancerArns':['%s']}", arn);
@@ -130,7 +127,6 @@ START_TEST(security_groups_are_taken_and_shown)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
 static void register_node(void)
 {
@@ -156,7 +152,7 @@ static void register_node(void)
     world_do(&command);
 }
 
-START_TEST(it_says_when_no_worker_serves_it)
+TEST(it_says_when_no_worker_serves_it)
 {
     char *everywhere = make_balancer("a", ""), *there;
     json_t *json = balancing_ok("DescribeLoadBalancers", "{'Names':['a']}");
@@ -173,9 +169,8 @@ START_TEST(it_says_when_no_worker_serves_it)
     free(everywhere);
     free(there);
 }
-END_TEST
 
-START_TEST(access_logs_need_a_bucket_and_an_application_load_balancer)
+TEST(access_logs_need_a_bucket_and_an_application_load_balancer)
 {
 #define ENABLED                                                                                    \
     "{'LoadBalancerArn':'%s','Attributes':[{'Key':'access_logs.s3.enabled','Value':'true'}"
@@ -190,9 +185,8 @@ START_TEST(access_logs_need_a_bucket_and_an_application_load_balancer)
     free(web);
     free(net);
 }
-END_TEST
 
-START_TEST(all_attributes_are_answered_always)
+TEST(all_attributes_are_answered_always)
 {
     char *arn = make_balancer("web", "");
     json_t *json = balancing_ok("DescribeLoadBalancerAttributes", "{'LoadBalancerArn':'%s'}", arn);
@@ -224,9 +218,8 @@ START_TEST(all_attributes_are_answered_always)
                       arn);
     free(arn);
 }
-END_TEST
 
-START_TEST(pages_follow_each_other)
+TEST(pages_follow_each_other)
 {
     json_t *json;
     char *marker;
@@ -250,10 +243,9 @@ START_TEST(pages_follow_each_other)
     ck_assert_refuses("DescribeLoadBalancers", "ValidationException", "PageSize", "{'PageSize':0}");
     free(marker);
 }
-END_TEST
 
 /* As far as the node's addresses go each load balancer has one of its own. */
-START_TEST(a_place_is_taken_again_when_it_is_free)
+TEST(a_place_is_taken_again_when_it_is_free)
 {
     static const char *const names[] = {"a", "b", "c", "d"};
     char *arns[4];
@@ -276,9 +268,8 @@ START_TEST(a_place_is_taken_again_when_it_is_free)
         free(arns[i]);
     }
 }
-END_TEST
 
-START_TEST(policies_and_quotas_are_told)
+TEST(policies_and_quotas_are_told)
 {
     json_t *json = balancing_ok("DescribeSSLPolicies", "{'Names':['ELBSecurityPolicy-2016-08']}");
 
@@ -294,7 +285,6 @@ START_TEST(policies_and_quotas_are_told)
     ck_assert_text(json, "Limits.0.Max", "50");
     json_decref(json);
 }
-END_TEST
 
 #define FORM                                                                                       \
     "POST / HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"        \
@@ -314,7 +304,7 @@ static void ck_assert_says(int status, const char *request, const char *expected
 }
 
 /* Blank members are what Terraform sends for those that nobody has set. */
-START_TEST(its_clients_send_forms_and_read_xml)
+TEST(its_clients_send_forms_and_read_xml)
 {
     ck_assert_says(
         200, "CreateLoadBalancer&Name=web&Type=&SecurityGroups=&Subnets.member.1=subnet-a",
@@ -332,24 +322,5 @@ START_TEST(its_clients_send_forms_and_read_xml)
     ck_assert_says(400, "DescribeCapacityReservation&LoadBalancerArn=x",
                    "<Code>InvalidAction</Code>");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("balancer");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_test(tc, a_load_balancer_is_made_shown_and_deleted);
-    tcase_add_loop_test(tc, what_cannot_be_made_is_refused_by_name, 0,
-                        sizeof wrong / sizeof *wrong);
-    tcase_add_test(tc, its_subnets_say_in_which_zones_it_is);
-    tcase_add_test(tc, security_groups_are_taken_and_shown);
-    tcase_add_test(tc, it_says_when_no_worker_serves_it);
-    tcase_add_test(tc, all_attributes_are_answered_always);
-    tcase_add_test(tc, access_logs_need_a_bucket_and_an_application_load_balancer);
-    tcase_add_test(tc, pages_follow_each_other);
-    tcase_add_test(tc, a_place_is_taken_again_when_it_is_free);
-    tcase_add_test(tc, policies_and_quotas_are_told);
-    tcase_add_test(tc, its_clients_send_forms_and_read_xml);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

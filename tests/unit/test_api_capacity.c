@@ -23,7 +23,7 @@ static void set_up(void)
           "\"defaultCapacityProviderStrategy\":[" ITEM("blue", ",\"weight\":1") "]}");
 }
 
-START_TEST(fargate_s_machines_are_no_container_instances)
+TEST(fargate_s_machines_are_no_container_instances)
 {
     json_t *json = ecs_ok("ListContainerInstances", "{}");
 
@@ -43,7 +43,6 @@ START_TEST(fargate_s_machines_are_no_container_instances)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "MISSING");
     json_decref(json);
 }
-END_TEST
 
 static size_t count_run_in(const char *cluster)
 {
@@ -59,17 +58,16 @@ static size_t count_run_in(const char *cluster)
 }
 
 /* The workers are of the cluster "default": of those only Fargate's serve another one. */
-START_TEST(fargate_serves_every_cluster_from_level_2_on)
+TEST(fargate_serves_every_cluster_from_level_2_on)
 {
     do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
     ck_assert_uint_eq(count_run_in("mine"), 0);
     world_raise_level(2);
     ck_assert_uint_eq(count_run_in("mine"), 2);
 }
-END_TEST
 
 /* The stand-in for the leader places one task on each worker in turn. */
-START_TEST(tasks_say_whose_capacity_they_use)
+TEST(tasks_say_whose_capacity_they_use)
 {
     json_t *json =
         ecs_ok("RunTask",
@@ -101,9 +99,8 @@ START_TEST(tasks_say_whose_capacity_they_use)
                           "\"defaultCapacityProviderStrategy\":[]}",
                           "ResourceInUseException", "is in use");
 }
-END_TEST
 
-START_TEST(what_is_external_runs_where_others_do_and_is_called_so)
+TEST(what_is_external_runs_where_others_do_and_is_called_so)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web\",\"launchType\":\"EXTERNAL\"}");
@@ -125,9 +122,8 @@ START_TEST(what_is_external_runs_where_others_do_and_is_called_so)
     ck_assert_uint_eq(count_at(json, "serviceArns"), 1);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(services_show_their_strategy_or_their_launch_type)
+TEST(services_show_their_strategy_or_their_launch_type)
 {
     json_t *json = ecs_ok("CreateService", "{\"serviceName\":\"a\",\"taskDefinition\":\"web\","
                                            "\"desiredCount\":1}");
@@ -164,7 +160,6 @@ START_TEST(services_show_their_strategy_or_their_launch_type)
     ck_assert_uint_eq(count_at(json, "service.capacityProviderStrategy"), 0);
     json_decref(json);
 }
-END_TEST
 
 #define SERVICE(definition, more)                                                                  \
     "{\"serviceName\":\"x\",\"taskDefinition\":\"" definition "\"," more "}"
@@ -192,24 +187,10 @@ static const struct {
      "launch type FARGATE"},
 };
 
-START_TEST(what_cannot_run_there_is_refused)
+TEST(what_cannot_run_there_is_refused, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, "InvalidParameterException",
                           refused[_i].piece);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("capacity");
-
-    tcase_add_checked_fixture(tcase, set_up, world_close);
-    tcase_add_test(tcase, fargate_s_machines_are_no_container_instances);
-    tcase_add_test(tcase, fargate_serves_every_cluster_from_level_2_on);
-    tcase_add_test(tcase, tasks_say_whose_capacity_they_use);
-    tcase_add_test(tcase, what_is_external_runs_where_others_do_and_is_called_so);
-    tcase_add_test(tcase, services_show_their_strategy_or_their_launch_type);
-    tcase_add_loop_test(tcase, what_cannot_run_there_is_refused, 0,
-                        (int)(sizeof refused / sizeof refused[0]));
-    return run_cases("api_capacity", tcase);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

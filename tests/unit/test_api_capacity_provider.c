@@ -7,7 +7,7 @@
     "{\"name\":\"" name "\",\"autoScalingGroupProvider\":{\"autoScalingGroupArn\":\"" GROUP pool   \
     "\"}}"
 
-START_TEST(a_provider_is_made_shown_updated_and_deleted)
+TEST(a_provider_is_made_shown_updated_and_deleted)
 {
     json_t *json =
         ecs_ok("CreateCapacityProvider",
@@ -47,9 +47,8 @@ START_TEST(a_provider_is_made_shown_updated_and_deleted)
     json_decref(json);
     do_ok("CreateCapacityProvider", MAKE("blue", "machines")); /* Name and pool are free again. */
 }
-END_TEST
 
-START_TEST(providers_come_in_pages_the_given_ones_first)
+TEST(providers_come_in_pages_the_given_ones_first)
 {
     char token[512] = "";
     size_t seen = 0;
@@ -77,9 +76,8 @@ START_TEST(providers_come_in_pages_the_given_ones_first)
     ck_assert_uint_eq(seen, 13);
     ck_assert_int_eq(pages, 4);
 }
-END_TEST
 
-START_TEST(a_cluster_has_the_providers_it_is_given)
+TEST(a_cluster_has_the_providers_it_is_given)
 {
     json_t *json;
 
@@ -110,7 +108,6 @@ START_TEST(a_cluster_has_the_providers_it_is_given)
     ck_assert_str_eq(text_at(json, "cluster.capacityProviders.0"), "FARGATE_SPOT");
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *action;
@@ -159,23 +156,11 @@ static const struct {
      "InvalidParameterException", "more than once"},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(refused))
 {
     do_ok("CreateCapacityProvider", MAKE("there", "machines"));
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, refused[_i].type,
                           refused[_i].piece);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("capacity providers");
-
-    tcase_add_checked_fixture(tcase, open_cluster, world_close);
-    tcase_add_test(tcase, a_provider_is_made_shown_updated_and_deleted);
-    tcase_add_test(tcase, providers_come_in_pages_the_given_ones_first);
-    tcase_add_test(tcase, a_cluster_has_the_providers_it_is_given);
-    tcase_add_loop_test(tcase, what_makes_no_sense_is_refused, 0,
-                        (int)(sizeof refused / sizeof refused[0]));
-    return run_cases("api_capacity_provider", tcase);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -84,7 +84,7 @@ static int64_t now_s(void)
     return (int64_t)world.time_ms / 1000;
 }
 
-START_TEST(a_certificate_is_imported_described_and_deleted)
+TEST(a_certificate_is_imported_described_and_deleted)
 {
     scope(made_certificate_fini) struct made_certificate root =
         make_certificate((struct certificate_order){.name = "Root"});
@@ -120,9 +120,8 @@ START_TEST(a_certificate_is_imported_described_and_deleted)
     acm_refused("DeleteCertificate", of(arn, ""), "ResourceNotFoundException", arn);
     acm_refused("ListTagsForCertificate", of(arn, ""), "ResourceNotFoundException", arn);
 }
-END_TEST
 
-START_TEST(one_is_imported_while_it_is_valid)
+TEST(one_is_imported_while_it_is_valid)
 {
     scope(made_certificate_fini) struct made_certificate over = make_certificate(
         (struct certificate_order){.from_s = now_s() - 2 * DAY_S, .to_s = now_s() - DAY_S});
@@ -143,7 +142,6 @@ START_TEST(one_is_imported_while_it_is_valid)
     ck_assert_uint_eq(count_at(answer, "CertificateSummaryList"), 0);
     json_decref(answer);
 }
-END_TEST
 
 static const struct {
     struct certificate_order order;
@@ -161,7 +159,7 @@ static const struct {
     {{.usages = "digitalSignature"}, "extendedKeyUsage lacks 1.3.6.1.5.5.7.3.1"},
 };
 
-START_TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for)
+TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for, .rows = ROWS(successors))
 {
     scope(made_certificate_fini) struct made_certificate first =
         make_certificate(successors[0].order);
@@ -186,9 +184,8 @@ START_TEST(a_successor_takes_the_place_of_one_that_it_can_stand_for)
     ck_assert_str_eq(text_at(answer, "Tags.0.Value"), "b");
     json_decref(answer);
 }
-END_TEST
 
-START_TEST(a_successor_brings_no_usages_to_one_that_had_none)
+TEST(a_successor_brings_no_usages_to_one_that_had_none)
 {
     scope(made_certificate_fini) struct made_certificate first =
         make_certificate((struct certificate_order){0});
@@ -207,9 +204,8 @@ START_TEST(a_successor_brings_no_usages_to_one_that_had_none)
     body = import_of(&first, more);
     acm_refused("ImportCertificate", body, "ResourceNotFoundException", arn);
 }
-END_TEST
 
-START_TEST(tags_are_put_on_and_taken_off)
+TEST(tags_are_put_on_and_taken_off)
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order){0});
@@ -228,7 +224,6 @@ START_TEST(tags_are_put_on_and_taken_off)
     json_decref(answer);
     acm_refused("AddTagsToCertificate", of(arn, ""), "InvalidParameterException", "empty");
 }
-END_TEST
 
 /* The names of what is listed, with a space behind each, and the token of the next page or "".
  * Static. */
@@ -252,7 +247,7 @@ static const char *listed(const char *body, char token[200])
 #define EC    "\"Includes\":{\"keyTypes\":[\"EC_prime256v1\"]}"
 #define ORDER "\"SortBy\":\"CREATED_AT\",\"SortOrder\":\"DESCENDING\""
 
-START_TEST(certificates_are_listed_by_key_and_status_in_pages)
+TEST(certificates_are_listed_by_key_and_status_in_pages)
 {
     static const char *const names[] = {"a", "b", "c", "d"};
     char token[200], body[400];
@@ -279,7 +274,6 @@ START_TEST(certificates_are_listed_by_key_and_status_in_pages)
     acm_refused("ListCertificates", "{\"NextToken\":\"x\"}", "ValidationException",
                 "Invalid token");
 }
-END_TEST
 
 /* A load balancer with a listener that names this certificate. */
 static void use(const char *arn)
@@ -308,7 +302,7 @@ static void use(const char *arn)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-START_TEST(one_that_a_listener_uses_stays)
+TEST(one_that_a_listener_uses_stays)
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order){.key = "2048"});
@@ -329,9 +323,8 @@ START_TEST(one_that_a_listener_uses_stays)
     acm_refused("DeleteCertificate", of(arn, ""), "ResourceInUseException", user);
     json_decref(acm_ok("DeleteCertificate", of(other, "")));
 }
-END_TEST
 
-START_TEST(listeners_find_it_by_its_arn_with_its_key)
+TEST(listeners_find_it_by_its_arn_with_its_key)
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order){0});
@@ -347,7 +340,6 @@ START_TEST(listeners_find_it_by_its_arn_with_its_key)
     ck_assert_uint_eq(record->private_key.len, strlen(made.key_pem));
     ck_assert_int_eq(memcmp(record->private_key.data, made.key_pem, strlen(made.key_pem)), 0);
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *type, *piece;
@@ -373,26 +365,9 @@ static const struct {
      "Cais does not serve acm:RenewCertificate."},
 };
 
-START_TEST(what_is_refused_is_told_why)
+TEST(what_is_refused_is_told_why, .rows = ROWS(refusals))
 {
     acm_refused(refusals[_i].operation, refusals[_i].body, refusals[_i].type, refusals[_i].piece);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("certificates");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_certificate_is_imported_described_and_deleted);
-    tcase_add_test(tc, one_is_imported_while_it_is_valid);
-    tcase_add_loop_test(tc, a_successor_takes_the_place_of_one_that_it_can_stand_for, 0,
-                        ROWS(successors));
-    tcase_add_test(tc, a_successor_brings_no_usages_to_one_that_had_none);
-    tcase_add_test(tc, tags_are_put_on_and_taken_off);
-    tcase_add_test(tc, certificates_are_listed_by_key_and_status_in_pages);
-    tcase_add_test(tc, one_that_a_listener_uses_stays);
-    tcase_add_test(tc, listeners_find_it_by_its_arn_with_its_key);
-    tcase_add_loop_test(tc, what_is_refused_is_told_why, 0, ROWS(refusals));
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

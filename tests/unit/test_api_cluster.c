@@ -4,7 +4,7 @@
 
 #define INSIGHTS(value) "\"settings\":[{\"name\":\"containerInsights\",\"value\":\"" value "\"}]"
 
-START_TEST(a_cluster_is_made_shown_listed_and_deleted)
+TEST(a_cluster_is_made_shown_listed_and_deleted)
 {
     json_t *json = ecs_ok("CreateCluster", "{\"clusterName\":\"blue\",\"tags\":[{\"key\":\"k\","
                                            "\"value\":\"v\"}],\"settings\":[{\"name\":"
@@ -39,9 +39,8 @@ START_TEST(a_cluster_is_made_shown_listed_and_deleted)
     ck_assert_str_eq(text_at(json, "clusters.0.status"), "INACTIVE");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(an_update_changes_what_it_names_and_nothing_else)
+TEST(an_update_changes_what_it_names_and_nothing_else)
 {
     json_t *json;
 
@@ -70,9 +69,8 @@ START_TEST(an_update_changes_what_it_names_and_nothing_else)
                      "DEFAULT");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(an_empty_namespace_takes_the_defaults_of_service_connect_away)
+TEST(an_empty_namespace_takes_the_defaults_of_service_connect_away)
 {
     json_t *json;
 
@@ -82,9 +80,8 @@ START_TEST(an_empty_namespace_takes_the_defaults_of_service_connect_away)
     ck_assert_ptr_null(at(json, "cluster.serviceConnectDefaults"));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_deleted_cluster_is_not_updated)
+TEST(a_deleted_cluster_is_not_updated)
 {
     do_ok("CreateCluster", "{}");
     do_ok("DeleteCluster", "{\"cluster\":\"default\"}");
@@ -93,9 +90,8 @@ START_TEST(a_deleted_cluster_is_not_updated)
     ck_assert_ecs_refused("ListServices", "{}", "ClusterNotFoundException", "Cluster not found.");
     ck_assert_ecs_refused("ListTasks", "{}", "ClusterNotFoundException", "Cluster not found.");
 }
-END_TEST
 
-START_TEST(a_cluster_that_is_not_there_is_missing)
+TEST(a_cluster_that_is_not_there_is_missing)
 {
     json_t *json = ecs_ok("DescribeClusters", "{\"clusters\":[\"red\"]}");
 
@@ -107,7 +103,6 @@ START_TEST(a_cluster_that_is_not_there_is_missing)
     ck_assert_str_eq(text_at(json, "failures.0.arn"), ARN "cluster/default");
     json_decref(json);
 }
-END_TEST
 
 /* Everything that names a cluster. */
 static const struct {
@@ -133,14 +128,13 @@ static const struct {
      "{\"cluster\":\"red\",\"serviceName\":\"s\",\"taskDefinition\":\"web\",\"desiredCount\":1}"},
 };
 
-START_TEST(an_unknown_cluster_is_cluster_not_found)
+TEST(an_unknown_cluster_is_cluster_not_found, .rows = ROWS(within))
 {
     ck_assert_ecs_refused(within[_i].action, within[_i].body, "ClusterNotFoundException",
                           "Cluster not found.");
 }
-END_TEST
 
-START_TEST(pages_of_clusters_follow_each_other_without_gap_or_repeat)
+TEST(pages_of_clusters_follow_each_other_without_gap_or_repeat)
 {
     char token[256] = "";
     size_t seen = 0;
@@ -166,9 +160,8 @@ START_TEST(pages_of_clusters_follow_each_other_without_gap_or_repeat)
     ck_assert_uint_eq(seen, 25);
     ck_assert_int_eq(pages, 3);
 }
-END_TEST
 
-START_TEST(a_token_that_was_made_up_is_refused)
+TEST(a_token_that_was_made_up_is_refused)
 {
     ck_assert_ecs_refused("ListClusters", "{\"nextToken\":\"AAAA\"}", "InvalidParameterException",
                           "token");
@@ -177,9 +170,8 @@ START_TEST(a_token_that_was_made_up_is_refused)
     ck_assert_ecs_refused("ListTaskDefinitionFamilies", "{\"nextToken\":\"AAAA\"}",
                           "InvalidParameterException", "token");
 }
-END_TEST
 
-START_TEST(workers_are_listed_and_shown_with_what_they_have_left)
+TEST(workers_are_listed_and_shown_with_what_they_have_left, .in = "three workers")
 {
     json_t *json = ecs_ok("ListContainerInstances", "{}");
 
@@ -217,9 +209,8 @@ START_TEST(workers_are_listed_and_shown_with_what_they_have_left)
     ck_assert_int_eq(number_at(json, "clusters.0.pendingTasksCount"), 1);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_cluster_that_its_first_worker_made_takes_settings_too)
+TEST(a_cluster_that_its_first_worker_made_takes_settings_too, .in = "three workers")
 {
     json_t *json =
         ecs_ok("UpdateClusterSettings", "{\"cluster\":\"default\"," INSIGHTS("enabled") "}");
@@ -229,9 +220,8 @@ START_TEST(a_cluster_that_its_first_worker_made_takes_settings_too)
     ck_assert_int_eq(number_at(json, "cluster.registeredContainerInstancesCount"), 3);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(an_empty_cluster_is_the_default_one)
+TEST(an_empty_cluster_is_the_default_one)
 {
     json_t *json;
 
@@ -240,25 +230,6 @@ START_TEST(an_empty_cluster_is_the_default_one)
     ck_assert_uint_eq(count_at(json, "serviceArns"), 0);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("nothing there");
-    TCase *more = tcase_create("three workers");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, an_empty_cluster_is_the_default_one);
-    tcase_add_test(tc, a_cluster_is_made_shown_listed_and_deleted);
-    tcase_add_test(tc, an_update_changes_what_it_names_and_nothing_else);
-    tcase_add_test(tc, an_empty_namespace_takes_the_defaults_of_service_connect_away);
-    tcase_add_test(tc, a_deleted_cluster_is_not_updated);
-    tcase_add_test(tc, a_cluster_that_is_not_there_is_missing);
-    tcase_add_loop_test(tc, an_unknown_cluster_is_cluster_not_found, 0, ROWS(within));
-    tcase_add_test(tc, pages_of_clusters_follow_each_other_without_gap_or_repeat);
-    tcase_add_test(tc, a_token_that_was_made_up_is_refused);
-    tcase_add_checked_fixture(more, open_cluster, world_close);
-    tcase_add_test(more, workers_are_listed_and_shown_with_what_they_have_left);
-    tcase_add_test(more, a_cluster_that_its_first_worker_made_takes_settings_too);
-    return run_cases("api", tc, more);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);
+CASE("three workers", .set_up = open_cluster, .tear_down = world_close);

@@ -182,7 +182,7 @@ static void ck_assert_status(const char *id, const char *status)
 
 /* ---- applications and groups */
 
-START_TEST(an_application_is_renamed_with_its_groups)
+TEST(an_application_is_renamed_with_its_groups)
 {
     json_t *json;
 
@@ -204,9 +204,8 @@ START_TEST(an_application_is_renamed_with_its_groups)
     ck_assert_uint_eq(count_at(json, "applications"), 0);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(pages_of_names_follow_each_other)
+TEST(pages_of_names_follow_each_other)
 {
     scope(text_free) char *token = NULL;
     json_t *json;
@@ -222,9 +221,8 @@ START_TEST(pages_of_names_follow_each_other)
     ck_assert_str_eq(text_at(json, "applications.0"), "shop");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_group_is_shown_as_it_was_made_and_changed)
+TEST(a_group_is_shown_as_it_was_made_and_changed)
 {
     json_t *json;
 
@@ -254,9 +252,8 @@ START_TEST(a_group_is_shown_as_it_was_made_and_changed)
     json_decref(json);
     code_do("DeleteDeploymentGroup", "{'applicationName':'shop','deploymentGroupName':'next'}");
 }
-END_TEST
 
-START_TEST(applications_and_groups_have_tags)
+TEST(applications_and_groups_have_tags)
 {
     static const char *const arns[] = {"application:shop", "deploymentgroup:shop/web"};
 
@@ -274,7 +271,6 @@ START_TEST(applications_and_groups_have_tags)
         json_decref(json);
     }
 }
-END_TEST
 
 static const struct {
     const char *more, *code, *piece;
@@ -305,7 +301,7 @@ static const struct {
      "triggerConfigurations is not supported by Cais"},
 };
 
-START_TEST(a_wrong_group_is_refused)
+TEST(a_wrong_group_is_refused, .rows = COUNT(wrong_groups))
 {
     do_ok("CreateService", "{\"serviceName\":\"plain\",\"taskDefinition\":\"web\","
                            "\"desiredCount\":0}");
@@ -313,9 +309,8 @@ START_TEST(a_wrong_group_is_refused)
                            "{" GROUP ",'serviceRoleArn':'r'," PAIR ",%s}", listener,
                            wrong_groups[_i].more);
 }
-END_TEST
 
-START_TEST(a_service_has_one_group)
+TEST(a_service_has_one_group)
 {
     make_deployment_group("");
     ck_assert_code_refuses(
@@ -324,11 +319,10 @@ START_TEST(a_service_has_one_group)
         "," PAIR "}",
         listener);
 }
-END_TEST
 
 /* ---- deployments */
 
-START_TEST(a_deployment_is_the_services_own)
+TEST(a_deployment_is_the_services_own)
 {
     scope(text_free) char *id = NULL;
     json_t *json;
@@ -373,9 +367,8 @@ START_TEST(a_deployment_is_the_services_own)
     ck_assert_code_refuses("StopDeployment", "DeploymentAlreadyCompletedException", id,
                            "{'deploymentId':'%s'}", id);
 }
-END_TEST
 
-START_TEST(it_waits_for_a_user)
+TEST(it_waits_for_a_user)
 {
     scope(text_free) char *id = NULL;
 
@@ -394,9 +387,8 @@ START_TEST(it_waits_for_a_user)
     code_do("ContinueDeployment", "{'deploymentId':'%s','deploymentWaitType':'TERMINATION_WAIT'}",
             id);
 }
-END_TEST
 
-START_TEST(one_that_is_stopped_goes_back_if_it_should)
+TEST(one_that_is_stopped_goes_back_if_it_should)
 {
     scope(text_free) char *id = NULL, *next = NULL, *rollback = NULL;
     json_t *json;
@@ -427,9 +419,8 @@ START_TEST(one_that_is_stopped_goes_back_if_it_should)
     ck_assert_str_eq(text_at(json, "deployments.0"), next);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(all_rules_of_a_listener_follow)
+TEST(all_rules_of_a_listener_follow)
 {
     scope(text_free) char *id = NULL, *rule = NULL, *other = NULL;
     scope(text_free) char *action =
@@ -451,7 +442,6 @@ START_TEST(all_rules_of_a_listener_follow)
     json_decref(json);
     ck_assert_ptr_nonnull(other);
 }
-END_TEST
 
 static const struct {
     const char *request, *code, *piece;
@@ -477,15 +467,14 @@ static const struct {
      "Mine"},
 };
 
-START_TEST(a_wrong_deployment_is_refused)
+TEST(a_wrong_deployment_is_refused, .rows = COUNT(wrong_deployments))
 {
     make_deployment_group("");
     ck_assert_code_refuses("CreateDeployment", wrong_deployments[_i].code,
                            wrong_deployments[_i].piece, "{%s}", wrong_deployments[_i].request);
 }
-END_TEST
 
-START_TEST(the_listener_has_to_lead_to_the_service)
+TEST(the_listener_has_to_lead_to_the_service)
 {
     make_deployment_group("");
     balancing_do("ModifyListener",
@@ -495,9 +484,8 @@ START_TEST(the_listener_has_to_lead_to_the_service)
                            "Primary taskset target group must be behind listener",
                            "{" GROUP "," REVISION "}");
 }
-END_TEST
 
-START_TEST(configurations_are_those_for_ecs)
+TEST(configurations_are_those_for_ecs)
 {
     json_t *json = code_ok("ListDeploymentConfigs", "{}");
 
@@ -512,7 +500,6 @@ START_TEST(configurations_are_those_for_ecs)
     ck_assert_code_refuses("GetDeploymentConfig", "DeploymentConfigDoesNotExistException", "None",
                            "{'deploymentConfigName':'None'}");
 }
-END_TEST
 
 /* ---- the service */
 
@@ -529,7 +516,7 @@ static const struct {
      "Unable to update network parameters"},
 };
 
-START_TEST(only_code_deploy_rolls_out)
+TEST(only_code_deploy_rolls_out, .rows = COUNT(updates))
 {
     scope(text_free) char *body = mem_format("{\"service\":\"web\",%s}", updates[_i].more);
 
@@ -537,28 +524,7 @@ START_TEST(only_code_deploy_rolls_out)
     do_ok("UpdateService", "{\"service\":\"web\",\"desiredCount\":2,"
                            "\"healthCheckGracePeriodSeconds\":5}");
 }
-END_TEST
 
 #define COUNT(table) (int)(sizeof(table) / sizeof *(table))
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_code_deploy");
-
-    tcase_add_checked_fixture(tc, furnish, clear_away);
-    tcase_add_test(tc, an_application_is_renamed_with_its_groups);
-    tcase_add_test(tc, pages_of_names_follow_each_other);
-    tcase_add_test(tc, a_group_is_shown_as_it_was_made_and_changed);
-    tcase_add_test(tc, applications_and_groups_have_tags);
-    tcase_add_loop_test(tc, a_wrong_group_is_refused, 0, COUNT(wrong_groups));
-    tcase_add_test(tc, a_service_has_one_group);
-    tcase_add_test(tc, a_deployment_is_the_services_own);
-    tcase_add_test(tc, it_waits_for_a_user);
-    tcase_add_test(tc, one_that_is_stopped_goes_back_if_it_should);
-    tcase_add_test(tc, all_rules_of_a_listener_follow);
-    tcase_add_loop_test(tc, a_wrong_deployment_is_refused, 0, COUNT(wrong_deployments));
-    tcase_add_test(tc, the_listener_has_to_lead_to_the_service);
-    tcase_add_test(tc, configurations_are_those_for_ecs);
-    tcase_add_loop_test(tc, only_code_deploy_rolls_out, 0, COUNT(updates));
-    return run_cases("api_code_deploy", tc);
-}
+SUITE(.set_up = furnish, .tear_down = clear_away);

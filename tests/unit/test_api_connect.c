@@ -112,7 +112,7 @@ static void set_up(void)
 
 /* ---- the API */
 
-START_TEST(a_cluster_s_default_namespace_is_made_once)
+TEST(a_cluster_s_default_namespace_is_made_once)
 {
     json_t *cluster =
         ecs_ok("CreateCluster", "{\"clusterName\":\"blue\","
@@ -126,9 +126,8 @@ START_TEST(a_cluster_s_default_namespace_is_made_once)
     json_decref(cluster);
     json_decref(listed);
 }
-END_TEST
 
-START_TEST(an_endpoint_has_a_cloud_map_service_as_long_as_its_service_is_active)
+TEST(an_endpoint_has_a_cloud_map_service_as_long_as_its_service_is_active)
 {
     scope(text_free) char *body = NULL;
     json_t *json, *listed;
@@ -157,9 +156,8 @@ START_TEST(an_endpoint_has_a_cloud_map_service_as_long_as_its_service_is_active)
     json_decref(json);
     json_decref(listed);
 }
-END_TEST
 
-START_TEST(a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end)
+TEST(a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end)
 {
     static const char same[] =
         "{'service':'web','serviceConnectConfiguration':{'enabled':true," WEB "}}";
@@ -191,7 +189,6 @@ START_TEST(a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end)
     worker__connect__free_unpacked(connect, NULL);
     json_decref(json);
 }
-END_TEST
 
 /* Terraform's plan is empty only if a block is shown exactly while its file has one. When the block
  * is deleted it sends `enabled` alone, and else the namespace that it has read, too. */
@@ -208,7 +205,7 @@ static const struct {
     {ON, {OFF, OFF}, 2, false}, {OFF_IN_SHOP, {OFF}, 2, false},
 };
 
-START_TEST(a_configuration_that_is_off_is_shown_unless_it_removes_another)
+TEST(a_configuration_that_is_off_is_shown_unless_it_removes_another, .rows = ROWS(switches))
 {
     scope(text_free) char *creation =
         mem_format("{'serviceName':'web','taskDefinition':'app','desiredCount':1,"
@@ -229,7 +226,6 @@ START_TEST(a_configuration_that_is_off_is_shown_unless_it_removes_another)
     ck_assert_uint_eq(count_at(json, "services.0.deployments"), switches[_i].deployments);
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *members, *type, *piece;
@@ -263,7 +259,7 @@ static const struct {
      "other than ROLLING"},
 };
 
-START_TEST(what_cannot_be_honoured_is_refused)
+TEST(what_cannot_be_honoured_is_refused, .rows = ROWS(refusals))
 {
     scope(text_free) char *body = service_of("other", refusals[_i].members);
 
@@ -271,17 +267,15 @@ START_TEST(what_cannot_be_honoured_is_refused)
     ck_assert_ecs_refused("CreateService", body, refusals[_i].type, refusals[_i].piece);
     ck_assert_uint_eq(registry_count(), 1);
 }
-END_TEST
 
-START_TEST(a_new_definition_has_to_have_the_named_ports)
+TEST(a_new_definition_has_to_have_the_named_ports)
 {
     create("web", WEB);
     ck_assert_ecs_refused("UpdateService", "{\"service\":\"web\",\"taskDefinition\":\"web\"}",
                           PARAMETER, "portName(web) does not refer");
 }
-END_TEST
 
-START_TEST(managers_of_0_1_0_get_it_only_switched_off)
+TEST(managers_of_0_1_0_get_it_only_switched_off)
 {
     Ecs__ServiceConnectConfiguration asked = ECS__SERVICE_CONNECT_CONFIGURATION__INIT;
 
@@ -290,11 +284,10 @@ START_TEST(managers_of_0_1_0_get_it_only_switched_off)
     asked.enabled = true;
     ck_assert_uint_eq(level_needed(&levels_known, &asked.base, NULL), 2);
 }
-END_TEST
 
 /* ---- what proxies are told */
 
-START_TEST(a_client_is_told_all_endpoints_with_their_defaults)
+TEST(a_client_is_told_all_endpoints_with_their_defaults)
 {
     Worker__Connect *connect;
     const State__Endpoint *raw, *rpc, *web;
@@ -317,7 +310,6 @@ START_TEST(a_client_is_told_all_endpoints_with_their_defaults)
     ck_assert_int_eq(rpc->protocol, STATE__ENDPOINT_PROTOCOL__ENDPOINT_HTTP2);
     worker__connect__free_unpacked(connect, NULL);
 }
-END_TEST
 
 /* Gives. */
 static ldns_pkt *answer_to(const char *name)
@@ -360,7 +352,7 @@ static void run_three(void)
     }
 }
 
-START_TEST(targets_are_the_running_tasks_at_their_published_ports)
+TEST(targets_are_the_running_tasks_at_their_published_ports)
 {
     ldns_pkt *answer;
 
@@ -376,9 +368,8 @@ START_TEST(targets_are_the_running_tasks_at_their_published_ports)
         ldns_rdf2native_int16(ldns_rr_rdf(ldns_rr_list_rr(ldns_pkt_answer(answer), 0), 2)), 32768);
     ldns_pkt_free(answer);
 }
-END_TEST
 
-START_TEST(of_many_tasks_each_proxy_has_a_steady_share)
+TEST(of_many_tasks_each_proxy_has_a_steady_share)
 {
     ldns_pkt *one, *again, *other;
 
@@ -399,7 +390,6 @@ START_TEST(of_many_tasks_each_proxy_has_a_steady_share)
     ldns_pkt_free(again);
     ldns_pkt_free(other);
 }
-END_TEST
 
 static void run_three_with_ipv6(void)
 {
@@ -415,7 +405,7 @@ static void run_three_with_ipv6(void)
     }
 }
 
-START_TEST(a_target_with_two_addresses_is_called_by_ipv4)
+TEST(a_target_with_two_addresses_is_called_by_ipv4)
 {
     ldns_pkt *answer;
 
@@ -431,7 +421,6 @@ START_TEST(a_target_with_two_addresses_is_called_by_ipv4)
                          LDNS_RR_TYPE_A);
     ldns_pkt_free(answer);
 }
-END_TEST
 
 static const struct {
     const char *name;
@@ -443,14 +432,13 @@ static const struct {
 };
 
 /* A worker that is refused a name of the cluster drops its connection, and tries other managers. */
-START_TEST(no_name_of_the_proxies_domain_is_refused)
+TEST(no_name_of_the_proxies_domain_is_refused, .rows = ROWS(other_names))
 {
     ldns_pkt *answer = answer_to(other_names[_i].name);
 
     ck_assert_int_eq(ldns_pkt_get_rcode(answer), other_names[_i].code);
     ldns_pkt_free(answer);
 }
-END_TEST
 
 /* ---- metrics */
 
@@ -503,7 +491,7 @@ static double sum_of(struct measured *measured, const char *metric, const char *
     return sum;
 }
 
-START_TEST(each_request_is_counted_once)
+TEST(each_request_is_counted_once)
 {
     static const struct {
         uint32_t pid, age_s;
@@ -532,26 +520,5 @@ START_TEST(each_request_is_counted_once)
     measured_proxies_free(proxies);
     usages_free(sources.usages);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("connect");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_test(tc, a_cluster_s_default_namespace_is_made_once);
-    tcase_add_test(tc, an_endpoint_has_a_cloud_map_service_as_long_as_its_service_is_active);
-    tcase_add_test(tc, a_change_is_a_deployment_and_the_old_endpoint_stays_until_its_end);
-    tcase_add_loop_test(tc, a_configuration_that_is_off_is_shown_unless_it_removes_another, 0,
-                        ROWS(switches));
-    tcase_add_loop_test(tc, what_cannot_be_honoured_is_refused, 0, ROWS(refusals));
-    tcase_add_test(tc, a_new_definition_has_to_have_the_named_ports);
-    tcase_add_test(tc, managers_of_0_1_0_get_it_only_switched_off);
-    tcase_add_test(tc, a_client_is_told_all_endpoints_with_their_defaults);
-    tcase_add_test(tc, targets_are_the_running_tasks_at_their_published_ports);
-    tcase_add_test(tc, of_many_tasks_each_proxy_has_a_steady_share);
-    tcase_add_test(tc, a_target_with_two_addresses_is_called_by_ipv4);
-    tcase_add_loop_test(tc, no_name_of_the_proxies_domain_is_refused, 0, ROWS(other_names));
-    tcase_add_test(tc, each_request_is_counted_once);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

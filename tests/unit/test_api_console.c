@@ -48,7 +48,7 @@ static const struct {
     {"/consoles", "", 404, "", "/console the console"},
 };
 
-START_TEST(files_are_served_by_their_names)
+TEST(files_are_served_by_their_names, .rows = ROWS(files))
 {
     struct reply reply = get(files[_i].path, files[_i].headers);
 
@@ -57,9 +57,8 @@ START_TEST(files_are_served_by_their_names)
     ck_assert_ptr_nonnull(strstr(reply.body, files[_i].in_body));
     free(reply.body);
 }
-END_TEST
 
-START_TEST(a_file_that_the_browser_has_is_not_sent_again)
+TEST(a_file_that_the_browser_has_is_not_sent_again)
 {
     struct reply first = get("/console/console.js", ""), again = {0}, other;
     const char *tag = strstr(first.head, "ETag: ") + strlen("ETag: ");
@@ -82,7 +81,6 @@ START_TEST(a_file_that_the_browser_has_is_not_sent_again)
     free(other.body);
     free(first.body);
 }
-END_TEST
 
 /* ---- other sites' pages, where any key is taken */
 
@@ -109,7 +107,7 @@ static const struct {
     {CREATE_CLUSTER PAGE("bucket.localhost:4510"), "{}", false},
 };
 
-START_TEST(a_page_whose_name_leads_to_the_manager_is_refused)
+TEST(a_page_whose_name_leads_to_the_manager_is_refused, .rows = ROWS(askers))
 {
     scope(text_free) char *request =
         mem_format("%s" AUTHORIZATION "Content-Length: %zu\r\n\r\n%s", askers[_i].head,
@@ -125,7 +123,6 @@ START_TEST(a_page_whose_name_leads_to_the_manager_is_refused)
     free(reply.body);
     close(fd);
 }
-END_TEST
 
 /* ---- the overview */
 
@@ -143,7 +140,7 @@ static void report_id(const char *id, uint64_t worker_seq, State__TaskState stat
     report(arn, worker_seq, state, 1);
 }
 
-START_TEST(services_in_trouble_come_first_and_all_are_counted)
+TEST(services_in_trouble_come_first_and_all_are_counted)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json;
@@ -173,9 +170,8 @@ START_TEST(services_in_trouble_come_first_and_all_are_counted)
     ck_assert_int_eq(number_at(json, "troubledServices"), 1);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(lost_workers_come_first_and_tasks_are_told_by_group)
+TEST(lost_workers_come_first_and_tasks_are_told_by_group)
 {
     json_t *json;
 
@@ -201,11 +197,10 @@ START_TEST(lost_workers_come_first_and_tasks_are_told_by_group)
     ck_assert_int_eq(number_at(json, "zones.1.matchingWorkers"), 0);
     json_decref(json);
 }
-END_TEST
 
 /* ---- tasks */
 
-START_TEST(tasks_come_newest_first_and_page_by_page)
+TEST(tasks_come_newest_first_and_page_by_page)
 {
     scope(text_free) char *rest = NULL;
     char ids[WORLD_WORKERS][33];
@@ -237,11 +232,10 @@ START_TEST(tasks_come_newest_first_and_page_by_page)
     ck_assert_uint_eq(count_at(json, "tasks"), 1);
     json_decref(json);
 }
-END_TEST
 
 /* ---- calls that are only judged */
 
-START_TEST(a_call_that_is_checked_is_not_made)
+TEST(a_call_that_is_checked_is_not_made)
 {
     json_t *json = cais("CheckAccess",
                         "{'calls':[{'target':'Cais.DrainWorker','request':'{\\'name\\':\\'w1\\'}'},"
@@ -259,7 +253,6 @@ START_TEST(a_call_that_is_checked_is_not_made)
     ck_assert_str_eq(text_at(json, "zones.0.workers.0.status"), "ACTIVE");
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *says;
@@ -274,7 +267,7 @@ static const struct {
     {"GetTaskOutput", "{'tasks':[{'task':'web'}]}", "whole id"},
 };
 
-START_TEST(bad_requests_are_refused_with_the_reason)
+TEST(bad_requests_are_refused_with_the_reason, .rows = ROWS(refused))
 {
     json_t *json = cais(refused[_i].operation, refused[_i].body, 400);
 
@@ -282,20 +275,5 @@ START_TEST(bad_requests_are_refused_with_the_reason)
                   text_at(json, "message"));
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_console");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_loop_test(tc, files_are_served_by_their_names, 0, ROWS(files));
-    tcase_add_test(tc, a_file_that_the_browser_has_is_not_sent_again);
-    tcase_add_loop_test(tc, a_page_whose_name_leads_to_the_manager_is_refused, 0, ROWS(askers));
-    tcase_add_test(tc, services_in_trouble_come_first_and_all_are_counted);
-    tcase_add_test(tc, lost_workers_come_first_and_tasks_are_told_by_group);
-    tcase_add_test(tc, tasks_come_newest_first_and_page_by_page);
-    tcase_add_test(tc, a_call_that_is_checked_is_not_made);
-    tcase_add_loop_test(tc, bad_requests_are_refused_with_the_reason, 0, ROWS(refused));
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

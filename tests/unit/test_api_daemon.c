@@ -28,7 +28,7 @@ static void note_desired(uint32_t desired)
     world_do(&command);
 }
 
-START_TEST(a_daemon_wants_a_task_on_each_worker)
+TEST(a_daemon_wants_a_task_on_each_worker)
 {
     json_t *json = ecs_ok("CreateService", "{" DAEMON "}");
 
@@ -50,7 +50,6 @@ START_TEST(a_daemon_wants_a_task_on_each_worker)
     ck_assert_int_eq(number_at(json, "service.desiredCount"), 0);
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *action;
@@ -75,22 +74,12 @@ static const struct {
      "maximumPercent"},
 };
 
-START_TEST(what_a_daemon_cannot_have_is_refused)
+TEST(what_a_daemon_cannot_have_is_refused, .rows = ROWS(refused))
 {
     json_decref(ecs_ok("CreateService", "{\"serviceName\":\"there\",\"taskDefinition\":\"agent\","
                                         "\"schedulingStrategy\":\"DAEMON\"}"));
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, "InvalidParameterException",
                           refused[_i].piece);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("DAEMON");
-
-    tcase_add_checked_fixture(tcase, set_up, world_close);
-    tcase_add_test(tcase, a_daemon_wants_a_task_on_each_worker);
-    tcase_add_loop_test(tcase, what_a_daemon_cannot_have_is_refused, 0,
-                        (int)(sizeof refused / sizeof refused[0]));
-    return run_cases("api_daemon", tcase);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

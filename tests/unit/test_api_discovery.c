@@ -82,7 +82,7 @@ static char *make_service(const char *namespace_id, const char *name, const char
                    member);
 }
 
-START_TEST(a_namespace_is_made_shown_changed_and_deleted)
+TEST(a_namespace_is_made_shown_changed_and_deleted)
 {
     char *id = make_namespace("CreatePrivateDnsNamespace", "internal");
     json_t *json = call_ok("GetNamespace", "{\"Id\":\"%s\"}", id);
@@ -105,9 +105,8 @@ START_TEST(a_namespace_is_made_shown_changed_and_deleted)
     refuses("GetNamespace", "NamespaceNotFound", "{\"Id\":\"%s\"}", id);
     free(id);
 }
-END_TEST
 
-START_TEST(a_repeated_request_gets_the_same_answer)
+TEST(a_repeated_request_gets_the_same_answer)
 {
     static const char body[] = "{\"Name\":\"a\",\"CreatorRequestId\":\"once\"}";
     char *first = text_of(call_ok("CreateHttpNamespace", body), "OperationId");
@@ -117,9 +116,8 @@ START_TEST(a_repeated_request_gets_the_same_answer)
     free(first);
     free(second);
 }
-END_TEST
 
-START_TEST(listings_have_pages)
+TEST(listings_have_pages)
 {
     char *within = make_namespace("CreateHttpNamespace", "a");
     json_t *json;
@@ -140,9 +138,8 @@ START_TEST(listings_have_pages)
     free(token);
     free(within);
 }
-END_TEST
 
-START_TEST(listings_are_filtered)
+TEST(listings_are_filtered)
 {
     char *a = make_namespace("CreateHttpNamespace", "a");
     char *b = make_namespace("CreatePrivateDnsNamespace", "b");
@@ -166,9 +163,8 @@ START_TEST(listings_are_filtered)
     free(b);
     free(a);
 }
-END_TEST
 
-START_TEST(what_was_registered_by_hand_is_found)
+TEST(what_was_registered_by_hand_is_found)
 {
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id = make_service(within, "db", "Service.Id");
@@ -197,7 +193,6 @@ START_TEST(what_was_registered_by_hand_is_found)
     free(id);
     free(within);
 }
-END_TEST
 
 /* health: HealthStatus, or "" for none. */
 static size_t found_instances(const char *health)
@@ -218,7 +213,7 @@ static void say_health(const char *id, const char *instance, const char *status)
                         instance, status));
 }
 
-START_TEST(the_health_of_an_instance_is_what_was_said_of_it)
+TEST(the_health_of_an_instance_is_what_was_said_of_it)
 {
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
     json_t *made = call_ok("CreateService",
@@ -258,9 +253,8 @@ START_TEST(the_health_of_an_instance_is_what_was_said_of_it)
     json_decref(made);
     free(within);
 }
-END_TEST
 
-START_TEST(an_update_changes_records_and_nothing_else)
+TEST(an_update_changes_records_and_nothing_else)
 {
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id =
@@ -283,9 +277,8 @@ START_TEST(an_update_changes_records_and_nothing_else)
     free(id);
     free(within);
 }
-END_TEST
 
-START_TEST(an_update_leaves_out_what_was_never_said)
+TEST(an_update_leaves_out_what_was_never_said)
 {
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id = text_of(call_ok("CreateService",
@@ -306,9 +299,8 @@ START_TEST(an_update_leaves_out_what_was_never_said)
     free(id);
     free(within);
 }
-END_TEST
 
-START_TEST(optional_parameters_choose_among_those_that_are_wanted)
+TEST(optional_parameters_choose_among_those_that_are_wanted)
 {
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
     char *id = make_service(within, "db", "Service.Id");
@@ -328,7 +320,6 @@ START_TEST(optional_parameters_choose_among_those_that_are_wanted)
     free(id);
     free(within);
 }
-END_TEST
 
 /* Whether the service "web" of ECS keeps this one from being deleted. */
 static void expect_held(const char *id, bool held)
@@ -349,7 +340,7 @@ static void expect_in_namespace(const char *name, size_t services)
     json_decref(json);
 }
 
-START_TEST(an_ecs_service_is_found_by_the_one_that_it_names_last)
+TEST(an_ecs_service_is_found_by_the_one_that_it_names_last)
 {
     char *other = make_namespace("CreatePrivateDnsNamespace", "other");
     char *within = make_namespace("CreatePrivateDnsNamespace", "internal");
@@ -377,9 +368,8 @@ START_TEST(an_ecs_service_is_found_by_the_one_that_it_names_last)
     free(within);
     free(other);
 }
-END_TEST
 
-START_TEST(tags_are_kept)
+TEST(tags_are_kept)
 {
     char *within = make_namespace("CreateHttpNamespace", "a");
     json_t *json = call_ok("GetNamespace", "{\"Id\":\"%s\"}", within);
@@ -397,7 +387,6 @@ START_TEST(tags_are_kept)
     free(arn);
     free(within);
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *why;
@@ -432,7 +421,7 @@ static const struct {
     {"ListServices", "{\"Filters\":[{\"Name\":\"X\",\"Values\":[\"a\"]}]}", "'X' is not known"},
 };
 
-START_TEST(what_makes_no_sense_is_refused_by_name)
+TEST(what_makes_no_sense_is_refused_by_name, .rows = ROWS(refused))
 {
     struct reply reply = call(refused[_i].operation, refused[_i].body);
 
@@ -440,9 +429,8 @@ START_TEST(what_makes_no_sense_is_refused_by_name)
                   refused[_i].body, reply.status, reply.body);
     free(reply.body);
 }
-END_TEST
 
-START_TEST(a_registry_that_is_not_there_is_refused)
+TEST(a_registry_that_is_not_there_is_refused)
 {
     struct reply reply =
         ecs("CreateService", "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":"
@@ -453,26 +441,5 @@ START_TEST(a_registry_that_is_not_there_is_refused)
     ck_assert_ptr_nonnull(strstr(reply.body, "serviceRegistries: there is no arn:"));
     free(reply.body);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_discovery");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_namespace_is_made_shown_changed_and_deleted);
-    tcase_add_test(tc, a_repeated_request_gets_the_same_answer);
-    tcase_add_test(tc, listings_have_pages);
-    tcase_add_test(tc, listings_are_filtered);
-    tcase_add_test(tc, what_was_registered_by_hand_is_found);
-    tcase_add_test(tc, the_health_of_an_instance_is_what_was_said_of_it);
-    tcase_add_test(tc, an_update_changes_records_and_nothing_else);
-    tcase_add_test(tc, an_update_leaves_out_what_was_never_said);
-    tcase_add_test(tc, optional_parameters_choose_among_those_that_are_wanted);
-    tcase_add_test(tc, an_ecs_service_is_found_by_the_one_that_it_names_last);
-    tcase_add_test(tc, tags_are_kept);
-    tcase_add_loop_test(tc, what_makes_no_sense_is_refused_by_name, 0,
-                        sizeof refused / sizeof *refused);
-    tcase_add_test(tc, a_registry_that_is_not_there_is_refused);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -266,7 +266,7 @@ static int look_up(const char *name, struct vpc_subnet *out)
 
 /* ---- the default VPC */
 
-START_TEST(there_is_a_default_vpc)
+TEST(there_is_a_default_vpc)
 {
     ck_assert_says(200, "DescribeVpcs&Filter.1.Name=isDefault&Filter.1.Value.1=true",
                    "<vpcId>" VPC_ID "</vpcId>");
@@ -279,9 +279,8 @@ START_TEST(there_is_a_default_vpc)
     ck_assert_says(400, "DescribeVpcs&Filter.1.Value.1=x", "The filter '' is invalid");
     ck_assert_says(400, "DescribeVpcs&DryRun=true", "<Code>DryRunOperation</Code>");
 }
-END_TEST
 
-START_TEST(each_zone_has_a_subnet)
+TEST(each_zone_has_a_subnet)
 {
     static const char *const of_one[] = {
         "Filter.1.Name=availability-zone&Filter.1.Value.1=us-east-1b",
@@ -308,9 +307,8 @@ START_TEST(each_zone_has_a_subnet)
     ck_assert_uint_eq(count_of("DescribeAvailabilityZones&ZoneId.1=none", "<zoneName>"), 0);
     free(id);
 }
-END_TEST
 
-START_TEST(pages_follow_each_other)
+TEST(pages_follow_each_other)
 {
     char *first, *token, *next;
 
@@ -335,9 +333,8 @@ START_TEST(pages_follow_each_other)
     free(first);
     free(next);
 }
-END_TEST
 
-START_TEST(an_upgraded_default_group_lets_all_in)
+TEST(an_upgraded_default_group_lets_all_in)
 {
     ck_assert_says(200, "DescribeSecurityGroups&Filter.1.Name=group-name&Filter.1.Value.1=default",
                    "<ipPermissions><item><ipProtocol>-1</ipProtocol><ipRanges><item><cidrIp>"
@@ -345,9 +342,8 @@ START_TEST(an_upgraded_default_group_lets_all_in)
     ck_assert_says(400, "DescribeSecurityGroups&GroupId.1=sg-1", "InvalidGroup.NotFound");
     ck_assert_uint_eq(count_of("DescribeSecurityGroups&GroupName.1=other", "<groupId>"), 0);
 }
-END_TEST
 
-START_TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
+TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
 {
     static const char *const asked[] = {"DescribeVpcs", "DescribeRouteTables", "DescribeSubnets",
                                         "DescribeNetworkAcls", "DescribeSecurityGroupRules"};
@@ -367,9 +363,8 @@ START_TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
     keep("subnet", "<subnetId>", "DescribeSubnets");
     refuses("DeleteSubnet&SubnetId=$subnet", "OperationNotPermitted");
 }
-END_TEST
 
-START_TEST(the_default_vpc_can_be_changed)
+TEST(the_default_vpc_can_be_changed)
 {
     does("RevokeSecurityGroupIngress&GroupName=default&IpProtocol=-1&CidrIp=0.0.0.0/0");
     laid_out(DEFAULT_GROUP_ID, ALL_OUT);
@@ -384,9 +379,8 @@ START_TEST(the_default_vpc_can_be_changed)
     does("DeleteNetworkAclEntry&NetworkAclId=$acl&RuleNumber=100&Egress=false");
     laid_out("", "0.0.0.0/0 nat internet; acl: " ALL_OUT);
 }
-END_TEST
 
-START_TEST(a_default_subnet_goes_with_its_zone_unless_it_is_needed)
+TEST(a_default_subnet_goes_with_its_zone_unless_it_is_needed)
 {
     keep("subnet", "<subnetId>",
          "DescribeSubnets&Filter.1.Name=availability-zone&Filter.1.Value.1=us-east-1a");
@@ -398,11 +392,10 @@ START_TEST(a_default_subnet_goes_with_its_zone_unless_it_is_needed)
     does("DeleteNatGateway&NatGatewayId=$nat");
     ck_assert_uint_eq(counts("DescribeSubnets", "<subnetId>"), 1);
 }
-END_TEST
 
 /* ---- VPCs and subnets */
 
-START_TEST(a_vpc_comes_and_goes_with_its_defaults)
+TEST(a_vpc_comes_and_goes_with_its_defaults)
 {
     make_vpc();
     ck_assert(vpc_id_is_made(with_ids("$vpc")));
@@ -422,9 +415,8 @@ START_TEST(a_vpc_comes_and_goes_with_its_defaults)
     ck_assert_uint_eq(counts("DescribeRouteTables", "<ownerId>"), 1);
     ck_assert_uint_eq(counts("DescribeNetworkAcls", "<ownerId>"), 1);
 }
-END_TEST
 
-START_TEST(subnets_are_free_parts_of_their_vpc)
+TEST(subnets_are_free_parts_of_their_vpc)
 {
     struct vpc_subnet subnet;
 
@@ -446,9 +438,8 @@ START_TEST(subnets_are_free_parts_of_their_vpc)
     ck_assert_int_eq(look_up("subnet-12345678", &subnet), 0);
     ck_assert(subnet.is_public);
 }
-END_TEST
 
-START_TEST(attributes_are_kept)
+TEST(attributes_are_kept)
 {
     make_vpc();
     does("ModifyVpcAttribute&VpcId=$vpc&EnableDnsHostnames.Value=true");
@@ -460,9 +451,8 @@ START_TEST(attributes_are_kept)
     refuses("ModifySubnetAttribute&SubnetId=$subnet&AssignIpv6AddressOnCreation.Value=true",
             "has no IPv6 block");
 }
-END_TEST
 
-START_TEST(ipv6_blocks_reach_the_layout)
+TEST(ipv6_blocks_reach_the_layout)
 {
     struct vpc_subnet subnet;
 
@@ -489,13 +479,12 @@ START_TEST(ipv6_blocks_reach_the_layout)
     does("DisassociateVpcCidrBlock&AssociationId=$whole");
     ck_assert_uint_eq(counts("DescribeVpcs", "<ipv6CidrBlock>"), 0);
 }
-END_TEST
 
 /* ---- gateways and routes */
 
 #define ANYWHERE "&DestinationCidrBlock=0.0.0.0/0"
 
-START_TEST(routes_say_who_gets_out)
+TEST(routes_say_who_gets_out)
 {
     struct vpc_subnet subnet;
 
@@ -540,9 +529,8 @@ START_TEST(routes_say_who_gets_out)
     ck_assert(!subnet.is_public);
     does("DeleteInternetGateway&InternetGatewayId=$igw");
 }
-END_TEST
 
-START_TEST(an_address_stays_with_its_nat_gateway)
+TEST(an_address_stays_with_its_nat_gateway)
 {
     make_vpc();
     make_nat_gateway();
@@ -560,14 +548,13 @@ START_TEST(an_address_stays_with_its_nat_gateway)
     does("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=us-east-1");
     refuses("DescribeAddresses&PublicIp.1=203.0.113.1", "InvalidAddress.NotFound");
 }
-END_TEST
 
 /* ---- security groups and ACLs */
 
 #define P    "&IpPermissions.1."
 #define HTTP P "IpProtocol=tcp" P "FromPort=80" P "ToPort=81"
 
-START_TEST(rules_reach_the_layout)
+TEST(rules_reach_the_layout)
 {
     make_groups();
     does("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web" P
@@ -594,12 +581,11 @@ START_TEST(rules_reach_the_layout)
     does("DeleteSecurityGroup&GroupId=$web");
     does("DeleteSecurityGroup&GroupId=$db"); /* It may name itself. */
 }
-END_TEST
 
 #define UPDATE "&SecurityGroupRule.1.SecurityGroupRuleId=$rule"
 #define TERMS  "&SecurityGroupRule.1.SecurityGroupRule."
 
-START_TEST(rules_are_named_in_other_ways_too)
+TEST(rules_are_named_in_other_ways_too)
 {
     keep("group", "<groupId>", "CreateSecurityGroup&GroupName=g&GroupDescription=the+first");
     says("DescribeSecurityGroups&GroupName.1=g", "<groupDescription>the first<");
@@ -626,11 +612,10 @@ START_TEST(rules_are_named_in_other_ways_too)
     does("RevokeSecurityGroupIngress&GroupId=$group&SecurityGroupRuleId.1=$rule");
     laid_out("$group", ALL_OUT);
 }
-END_TEST
 
 #define ENTRY "NetworkAclEntry&NetworkAclId=$acl&CidrBlock=1.0.0.0/8&RuleNumber="
 
-START_TEST(acls_reach_the_layout_in_order)
+TEST(acls_reach_the_layout_in_order)
 {
     make_vpc();
     keep("link", "<networkAclAssociationId>", "DescribeNetworkAcls" IN_VPC);
@@ -651,11 +636,10 @@ START_TEST(acls_reach_the_layout_in_order)
     does("DeleteSubnet&SubnetId=$subnet");
     does("DeleteNetworkAcl&NetworkAclId=$acl");
 }
-END_TEST
 
 /* ---- what all operations have */
 
-START_TEST(tags_are_kept_and_found)
+TEST(tags_are_kept_and_found)
 {
     uint64_t number;
 
@@ -676,9 +660,8 @@ START_TEST(tags_are_kept_and_found)
     ck_assert_uint_eq(counts("DescribeTags", "<key>"), 1);
     says("DescribeTags", "<key>team</key><value>a</value>");
 }
-END_TEST
 
-START_TEST(filters_look_into_resources)
+TEST(filters_look_into_resources)
 {
     make_groups();
     make_internet_gateway();
@@ -692,10 +675,9 @@ START_TEST(filters_look_into_resources)
                              "<ownerId>"),
                       0);
 }
-END_TEST
 
 /* A path that names no member would stop the program. */
-START_TEST(every_filter_has_a_member)
+TEST(every_filter_has_a_member)
 {
     for (const struct listing_row *row = listings; row->request; row++) {
         for (const struct filter_path *filter = row->filters; filter->name; filter++) {
@@ -716,9 +698,8 @@ START_TEST(every_filter_has_a_member)
         }
     }
 }
-END_TEST
 
-START_TEST(a_dry_run_changes_nothing)
+TEST(a_dry_run_changes_nothing)
 {
     make_vpc();
     refuses("DeleteSubnet&SubnetId=$subnet&DryRun=true", "<Code>DryRunOperation</Code>");
@@ -726,9 +707,8 @@ START_TEST(a_dry_run_changes_nothing)
     refuses("DeleteVpc&VpcId=$vpc&DryRun=true", "DependencyViolation");
     refuses("DescribeAvailabilityZones&DryRun=true", "DryRunOperation");
 }
-END_TEST
 
-START_TEST(a_client_token_makes_one_resource)
+TEST(a_client_token_makes_one_resource)
 {
     make_vpc();
     keep("table", "<routeTableId>", "CreateRouteTable&VpcId=$vpc&ClientToken=t");
@@ -736,9 +716,8 @@ START_TEST(a_client_token_makes_one_resource)
     refuses("CreateRouteTable&ClientToken=t&VpcId=" VPC_ID, "IdempotentParameterMismatch");
     ck_assert_uint_eq(counts("DescribeRouteTables", "<ownerId>"), 3);
 }
-END_TEST
 
-START_TEST(quotas_hold)
+TEST(quotas_hold)
 {
     scope(buffer_fini) struct buffer request = {0};
 
@@ -753,7 +732,6 @@ START_TEST(quotas_hold)
     refuses("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
             "RulesPerSecurityGroupLimitExceeded");
 }
-END_TEST
 
 #define INGRESS "AuthorizeSecurityGroupIngress&GroupName=default"
 #define ROUTE   "CreateRoute&RouteTableId=$table"
@@ -796,42 +774,12 @@ static const struct {
     {"CreateTags&ResourceId.1=$vpc&Tag.1.Key=aws:a", "reserved"},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused)
 {
     make_vpc();
     keep("table", "<routeTableId>", "DescribeRouteTables" IN_VPC);
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
         refuses(refusals[i].request, refusals[i].answer);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ec2");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, there_is_a_default_vpc);
-    tcase_add_test(tc, each_zone_has_a_subnet);
-    tcase_add_test(tc, pages_follow_each_other);
-    tcase_add_test(tc, an_upgraded_default_group_lets_all_in);
-    tcase_add_test(tc, the_default_vpc_stays_what_it_was_when_it_gets_records);
-    tcase_add_test(tc, the_default_vpc_can_be_changed);
-    tcase_add_test(tc, a_default_subnet_goes_with_its_zone_unless_it_is_needed);
-    tcase_add_test(tc, a_vpc_comes_and_goes_with_its_defaults);
-    tcase_add_test(tc, subnets_are_free_parts_of_their_vpc);
-    tcase_add_test(tc, attributes_are_kept);
-    tcase_add_test(tc, ipv6_blocks_reach_the_layout);
-    tcase_add_test(tc, routes_say_who_gets_out);
-    tcase_add_test(tc, an_address_stays_with_its_nat_gateway);
-    tcase_add_test(tc, rules_reach_the_layout);
-    tcase_add_test(tc, rules_are_named_in_other_ways_too);
-    tcase_add_test(tc, acls_reach_the_layout_in_order);
-    tcase_add_test(tc, tags_are_kept_and_found);
-    tcase_add_test(tc, filters_look_into_resources);
-    tcase_add_test(tc, every_filter_has_a_member);
-    tcase_add_test(tc, a_dry_run_changes_nothing);
-    tcase_add_test(tc, a_client_token_makes_one_resource);
-    tcase_add_test(tc, quotas_hold);
-    tcase_add_test(tc, what_makes_no_sense_is_refused);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

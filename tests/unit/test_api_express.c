@@ -45,7 +45,7 @@ static void ck_assert_made(size_t services)
 
 /* ---- creating */
 
-START_TEST(little_is_asked_for_and_the_rest_has_defaults)
+TEST(little_is_asked_for_and_the_rest_has_defaults)
 {
     json_t *json = ecs_ok("CreateExpressGatewayService", CREATE("hello", ""));
     char *definition;
@@ -74,7 +74,6 @@ START_TEST(little_is_asked_for_and_the_rest_has_defaults)
     json_decref(json);
     free(definition);
 }
-END_TEST
 
 static void ck_assert_listed(const char *type, const char *arn)
 {
@@ -85,7 +84,7 @@ static void ck_assert_listed(const char *type, const char *arn)
     json_decref(json);
 }
 
-START_TEST(they_are_listed_apart)
+TEST(they_are_listed_apart)
 {
     do_ok("CreateExpressGatewayService", CREATE("hello", ""));
     do_ok("CreateService", "{\"serviceName\":\"plain\",\"taskDefinition\":\"web\",\"desiredCount\":"
@@ -93,7 +92,6 @@ START_TEST(they_are_listed_apart)
     ck_assert_listed("ECS", SERVICE "hello");
     ck_assert_listed("CUSTOMER", SERVICE "plain");
 }
-END_TEST
 
 #define ALL                                                                                        \
     "{\"serviceName\":\"hello\",\"infrastructureRoleArn\":\"infra\",\"executionRoleArn\":\"exec\"" \
@@ -107,7 +105,7 @@ END_TEST
     "\"minTaskCount\":2,\"maxTaskCount\":4,\"autoScalingMetric\":\"AVERAGE_MEMORY\","              \
     "\"autoScalingTargetValue\":70},\"tags\":[{\"key\":\"team\",\"value\":\"quay\"}]}"
 
-START_TEST(what_is_asked_for_is_made)
+TEST(what_is_asked_for_is_made)
 {
     json_t *json = ecs_ok("CreateExpressGatewayService", ALL), *spec;
     char *definition = mem_string(text_at(json, FIRST "taskDefinitionArn"));
@@ -149,9 +147,8 @@ START_TEST(what_is_asked_for_is_made)
     ck_assert_int_eq(number_at(json, "services.0.loadBalancers.0.containerPort"), 8000);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(the_same_again_changes_nothing_and_another_is_refused)
+TEST(the_same_again_changes_nothing_and_another_is_refused)
 {
     json_t *json;
 
@@ -169,9 +166,8 @@ START_TEST(the_same_again_changes_nothing_and_another_is_refused)
                           "InvalidParameterException", "Creation of service was not idempotent.");
     ck_assert_made(1);
 }
-END_TEST
 
-START_TEST(it_goes_on_from_what_is_there)
+TEST(it_goes_on_from_what_is_there)
 {
     json_t *json = ecs_ok("CreateExpressGatewayService", CREATE("hello", ""));
     char *endpoint = mem_string(text_at(json, FIRST "ingressPaths.0.endpoint"));
@@ -187,11 +183,10 @@ START_TEST(it_goes_on_from_what_is_there)
     free(endpoint);
     ck_assert_made(1);
 }
-END_TEST
 
 /* Every second change is lost, and whoever asked for it does not know that. */
 /* Its health checks have no path, and cannot get one. */
-START_TEST(a_target_group_of_tcp_that_has_its_name_is_refused)
+TEST(a_target_group_of_tcp_that_has_its_name_is_refused)
 {
     char name[BALANCING_NAME_CHARS + 1];
 
@@ -201,7 +196,6 @@ START_TEST(a_target_group_of_tcp_that_has_its_name_is_refused)
     ck_assert_ecs_refused("CreateExpressGatewayService", CREATE("hello", ""), "ClientException",
                           "HealthCheckPath and Matcher are of health checks by HTTP or HTTPS.");
 }
-END_TEST
 
 static void submit_lossy(struct core *core, struct call *call)
 {
@@ -215,7 +209,7 @@ static void submit_lossy(struct core *core, struct call *call)
     call->done(call);
 }
 
-START_TEST(a_step_that_is_lost_is_made_again)
+TEST(a_step_that_is_lost_is_made_again, .in = "other worlds")
 {
     json_t *json;
 
@@ -226,9 +220,8 @@ START_TEST(a_step_that_is_lost_is_made_again)
     ck_assert_int_eq(number_at(json, FIRST "scalingTarget.autoScalingTargetValue"), 60);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(the_cluster_default_and_a_name_are_made_too)
+TEST(the_cluster_default_and_a_name_are_made_too, .in = "other worlds")
 {
     world_open();
     world_raise_level(2);
@@ -241,9 +234,8 @@ START_TEST(the_cluster_default_and_a_name_are_made_too)
     ck_assert_ecs_refused("CreateExpressGatewayService", CREATE("hello", ",\"cluster\":\"other\""),
                           "ClusterNotFoundException", "Cluster not found.");
 }
-END_TEST
 
-START_TEST(a_definition_of_ones_own_is_used)
+TEST(a_definition_of_ones_own_is_used)
 {
     json_t *json;
 
@@ -263,7 +255,6 @@ START_TEST(a_definition_of_ones_own_is_used)
     ck_assert_str_eq(text_at(json, "taskDefinition.status"), "ACTIVE");
     json_decref(json);
 }
-END_TEST
 
 /* ---- where it is reached */
 
@@ -284,7 +275,7 @@ static void ck_assert_endpoint(const char *create, const char *first, size_t cou
     json_decref(json);
 }
 
-START_TEST(where_nodes_share_an_address_each_service_has_a_port)
+TEST(where_nodes_share_an_address_each_service_has_a_port, .in = "other worlds")
 {
     furnish_nodes("127.1.0.1+127.0.0.1");
     ck_assert_endpoint(CREATE("a", ""), "http://127.0.0.1:8080", 1);
@@ -292,7 +283,6 @@ START_TEST(where_nodes_share_an_address_each_service_has_a_port)
     erase("a");
     ck_assert_endpoint(CREATE("c", ""), "http://127.0.0.1:8080", 1);
 }
-END_TEST
 
 #define CERTIFICATE_ID "00000000-0000-0000-0000-00000000000a"
 #define CERTIFICATE    "arn:aws:acm:us-east-1:000000000000:certificate/" CERTIFICATE_ID
@@ -308,7 +298,7 @@ static void put_certificate(void)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-START_TEST(a_listener_with_a_certificate_is_preferred)
+TEST(a_listener_with_a_certificate_is_preferred, .in = "other worlds")
 {
     json_t *json;
     char *balancer;
@@ -327,9 +317,8 @@ START_TEST(a_listener_with_a_certificate_is_preferred)
     free(balancer);
     ck_assert_endpoint(CREATE("a", ""), "https://10.0.0.9", 1);
 }
-END_TEST
 
-START_TEST(a_load_balancer_with_an_address_of_its_own_has_port_80)
+TEST(a_load_balancer_with_an_address_of_its_own_has_port_80, .in = "other worlds")
 {
     json_t *json;
 
@@ -346,13 +335,12 @@ START_TEST(a_load_balancer_with_an_address_of_its_own_has_port_80)
     ck_assert_str_eq(text_at(json, FIRST "ingressPaths.1.endpoint"), "http://10.0.0.5:8080");
     json_decref(json);
 }
-END_TEST
 
 /* ---- updating */
 
 #define UPDATE(more) "{\"serviceArn\":\"" SERVICE "hello\"," more "}"
 
-START_TEST(an_update_rolls_out_a_revision_and_keeps_the_rest)
+TEST(an_update_rolls_out_a_revision_and_keeps_the_rest)
 {
     json_t *json;
 
@@ -368,9 +356,8 @@ START_TEST(an_update_rolls_out_a_revision_and_keeps_the_rest)
     ck_assert_int_eq(number_at(json, "services.0.loadBalancers.0.containerPort"), 81);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_service_may_follow_its_requests)
+TEST(a_service_may_follow_its_requests)
 {
     json_t *json;
 
@@ -384,9 +371,8 @@ START_TEST(a_service_may_follow_its_requests)
         number_at(json, "service.targetConfiguration.scalingTarget.autoScalingTargetValue"), 5000);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(scaling_and_health_checks_change_without_a_rollout)
+TEST(scaling_and_health_checks_change_without_a_rollout)
 {
     json_t *json;
 
@@ -402,11 +388,10 @@ START_TEST(scaling_and_health_checks_change_without_a_rollout)
     ck_assert_uint_eq(count_at(json, "service.activeConfigurations"), 1);
     json_decref(json);
 }
-END_TEST
 
 /* ---- deleting */
 
-START_TEST(what_was_made_goes_and_nothing_else)
+TEST(what_was_made_goes_and_nothing_else)
 {
     json_t *json;
 
@@ -426,7 +411,6 @@ START_TEST(what_was_made_goes_and_nothing_else)
     ck_assert_ecs_refused("DeleteExpressGatewayService", "{\"serviceArn\":\"" SERVICE "hello\"}",
                           "ServiceNotActiveException", "Service was not ACTIVE.");
 }
-END_TEST
 
 /* The scheduler sees that a deleted service has no task left. */
 static void note_gone(uint64_t service_seq)
@@ -441,7 +425,7 @@ static void note_gone(uint64_t service_seq)
     world_do(&command);
 }
 
-START_TEST(the_target_group_goes_with_the_last_task)
+TEST(the_target_group_goes_with_the_last_task)
 {
     char ids[WORLD_WORKERS][33], arn[200];
     json_t *json;
@@ -464,7 +448,6 @@ START_TEST(the_target_group_goes_with_the_last_task)
     do_ok("CreateExpressGatewayService", CREATE("hello", ""));
     ck_assert_made(1);
 }
-END_TEST
 
 /* ---- what is refused */
 
@@ -500,7 +483,7 @@ static const struct {
      "serviceArn ends in service/CLUSTER/NAME"},
 };
 
-START_TEST(what_is_refused_leaves_nothing_behind)
+TEST(what_is_refused_leaves_nothing_behind, .rows = ROWS(refused))
 {
     do_ok("CreateService", "{\"serviceName\":\"plain\",\"taskDefinition\":\"web\",\"desiredCount\":"
                            "1}");
@@ -508,42 +491,14 @@ START_TEST(what_is_refused_leaves_nothing_behind)
                           refused[_i].text);
     ck_assert_made(0);
 }
-END_TEST
 
-START_TEST(one_without_addresses_gets_none_by_an_update)
+TEST(one_without_addresses_gets_none_by_an_update)
 {
     do_ok("CreateExpressGatewayService", CREATE("hello", ""));
     ck_assert_ecs_refused("UpdateExpressGatewayService",
                           UPDATE("\"networkConfiguration\":{\"subnets\":[\"subnet-a\"]}"),
                           "InvalidParameterException", "networkMode awsvpc");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_express"), *others = tcase_create("other worlds");
-
-    tcase_add_checked_fixture(tc, furnish, world_close);
-    tcase_add_test(tc, little_is_asked_for_and_the_rest_has_defaults);
-    tcase_add_test(tc, they_are_listed_apart);
-    tcase_add_test(tc, what_is_asked_for_is_made);
-    tcase_add_test(tc, the_same_again_changes_nothing_and_another_is_refused);
-    tcase_add_test(tc, it_goes_on_from_what_is_there);
-    tcase_add_test(tc, a_target_group_of_tcp_that_has_its_name_is_refused);
-    tcase_add_test(tc, a_definition_of_ones_own_is_used);
-    tcase_add_test(tc, an_update_rolls_out_a_revision_and_keeps_the_rest);
-    tcase_add_test(tc, a_service_may_follow_its_requests);
-    tcase_add_test(tc, scaling_and_health_checks_change_without_a_rollout);
-    tcase_add_test(tc, what_was_made_goes_and_nothing_else);
-    tcase_add_test(tc, the_target_group_goes_with_the_last_task);
-    tcase_add_loop_test(tc, what_is_refused_leaves_nothing_behind, 0,
-                        (int)(sizeof refused / sizeof *refused));
-    tcase_add_test(tc, one_without_addresses_gets_none_by_an_update);
-    tcase_add_checked_fixture(others, NULL, world_close);
-    tcase_add_test(others, the_cluster_default_and_a_name_are_made_too);
-    tcase_add_test(others, a_step_that_is_lost_is_made_again);
-    tcase_add_test(others, where_nodes_share_an_address_each_service_has_a_port);
-    tcase_add_test(others, a_listener_with_a_certificate_is_preferred);
-    tcase_add_test(others, a_load_balancer_with_an_address_of_its_own_has_port_80);
-    return run_cases("api_express", tc, others);
-}
+SUITE(.set_up = furnish, .tear_down = world_close);
+CASE("other worlds", .tear_down = world_close);

@@ -12,7 +12,7 @@
 #define ECS     "AmazonEC2ContainerServiceV20141113."
 #define TAGS_OF "/tags/arn%%3Aaws%%3Afis%%3Aus-east-1%%3A000000000000%%3A"
 
-START_TEST(a_template_is_kept_changed_and_deleted)
+TEST(a_template_is_kept_changed_and_deleted)
 {
     struct fis_id id = make_template(STOP ",'logConfiguration':{'logSchemaVersion':2}");
     scope(text_free) char *get = mem_format("GET /experimentTemplates/%s", id.text);
@@ -36,7 +36,6 @@ START_TEST(a_template_is_kept_changed_and_deleted)
         {patch, "{}", 404, "does not exist"}, {delete, "", 404, "does not exist"},
         {"GET /experiments/nonsense", "", 404, "Experiment nonsense does not exist"});
 }
-END_TEST
 
 static const struct {
     const char *members, *piece;
@@ -80,16 +79,15 @@ static const struct {
     {STOP "," TASKS(",'filters':[{'path':'Cpu','values':['1']}]"), "AvailabilityZone, LastStatus"},
 };
 
-START_TEST(what_cannot_work_is_refused_with_its_cause)
+TEST(what_cannot_work_is_refused_with_its_cause)
 {
     for (int i = 0; i < ROWS(refusals); i++)
         take_steps({"POST /experimentTemplates",
                     brief("{" AS_CHAOS "," UNGUARDED ",%s}", refusals[i].members), 400,
                     refusals[i].piece});
 }
-END_TEST
 
-START_TEST(a_repeated_call_gets_the_first_answer)
+TEST(a_repeated_call_gets_the_first_answer)
 {
     struct fis_id template = make_template(PAUSE ",'clientToken':'1'");
     struct fis_id experiment = start_from(template, ",'clientToken':'1'");
@@ -104,9 +102,8 @@ START_TEST(a_repeated_call_gets_the_first_answer)
                 "another request"},
                {"POST /experiments", "{'experimentTemplateId':'x'}", 404, "template x"});
 }
-END_TEST
 
-START_TEST(templates_and_experiments_have_tags)
+TEST(templates_and_experiments_have_tags)
 {
     struct fis_id template = make_template(PAUSE ",'tags':{'a':'1'}");
     struct fis_id experiment = start_from(template, ",'tags':{'a':'1'}");
@@ -122,9 +119,8 @@ START_TEST(templates_and_experiments_have_tags)
                    {brief("GET %sx", path), "", 404, "no experiment or template"});
     }
 }
-END_TEST
 
-START_TEST(lists_go_on_behind_their_pages)
+TEST(lists_go_on_behind_their_pages)
 {
     struct fis_id template =
         make_template("'targets':{'t':{'resourceType':'aws:ec2:instance','selectionMode':'ALL','"
@@ -165,9 +161,8 @@ START_TEST(lists_go_on_behind_their_pages)
                 experiment.text},
                {"GET /experiments?experimentTemplateId=x", "", 200, "'experiments':[]"});
 }
-END_TEST
 
-START_TEST(the_catalog_tells_what_actions_and_targets_take)
+TEST(the_catalog_tells_what_actions_and_targets_take)
 {
     take_steps({"GET /actions/aws%3Aecs%3Astop-task", "", 200,
                 "'targets':{'Tasks':{'resourceType':'aws:ecs:task'}}"},
@@ -177,10 +172,9 @@ START_TEST(the_catalog_tells_what_actions_and_targets_take)
                {"GET /targetResourceTypes/aws:ecs:task", "", 200, "'service':{"},
                {"GET /targetResourceTypes/aws:rds:cluster", "", 404, "no resources"});
 }
-END_TEST
 
 /* Terraform would replace the task definition at each apply otherwise. */
-START_TEST(a_task_definition_keeps_enable_fault_injection)
+TEST(a_task_definition_keeps_enable_fault_injection)
 {
     take_steps({ECS "RegisterTaskDefinition",
                 "{'family':'f','enableFaultInjection':true,'containerDefinitions':[{'name':'c','"
@@ -191,9 +185,8 @@ START_TEST(a_task_definition_keeps_enable_fault_injection)
                {ECS "DescribeTaskDefinition", "{'taskDefinition':'web'}", 200,
                 "'enableFaultInjection':false"});
 }
-END_TEST
 
-START_TEST(five_run_at_once_and_the_oldest_that_has_ended_makes_room)
+TEST(five_run_at_once_and_the_oldest_that_has_ended_makes_room)
 {
     struct fis_id template = make_template(PAUSE), lasting = start_from(template, ""), ids[3];
 
@@ -213,20 +206,5 @@ START_TEST(five_run_at_once_and_the_oldest_that_has_ended_makes_room)
     take_steps({"POST /experiments", brief("{'experimentTemplateId':'%s'}", template.text), 402,
                 "running already"});
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("fis");
-
-    tcase_add_checked_fixture(tc, fis_world_open, fis_world_close);
-    tcase_add_test(tc, a_template_is_kept_changed_and_deleted);
-    tcase_add_test(tc, what_cannot_work_is_refused_with_its_cause);
-    tcase_add_test(tc, a_repeated_call_gets_the_first_answer);
-    tcase_add_test(tc, templates_and_experiments_have_tags);
-    tcase_add_test(tc, lists_go_on_behind_their_pages);
-    tcase_add_test(tc, the_catalog_tells_what_actions_and_targets_take);
-    tcase_add_test(tc, a_task_definition_keeps_enable_fault_injection);
-    tcase_add_test(tc, five_run_at_once_and_the_oldest_that_has_ended_makes_room);
-    return run_cases("api_fis", tc);
-}
+SUITE(.set_up = fis_world_open, .tear_down = fis_world_close);

@@ -34,13 +34,12 @@ static const struct step users[] = {
     {"GetUser", "{}", NULL, "User.Arn", ACCOUNT "root"},
 };
 
-START_TEST(a_user_is_made_found_in_any_case_renamed_and_deleted)
+TEST(a_user_is_made_found_in_any_case_renamed_and_deleted)
 {
     take_steps(users);
 }
-END_TEST
 
-START_TEST(pages_of_users_follow_each_other)
+TEST(pages_of_users_follow_each_other)
 {
     char marker[400] = "";
     int seen = 0, status;
@@ -69,7 +68,6 @@ START_TEST(pages_of_users_follow_each_other)
     take_step(&(struct step){"ListUsers", "{'Marker':'x'}", "ValidationException", NULL,
                              "Marker is none of this list."});
 }
-END_TEST
 
 /* ---- groups */
 
@@ -96,13 +94,12 @@ static const struct step groups[] = {
     {"DeleteGroup", "{'GroupName':'hands'}", NULL, NULL, NULL},
 };
 
-START_TEST(a_group_has_members_whatever_they_are_called)
+TEST(a_group_has_members_whatever_they_are_called)
 {
     take_steps(groups);
 }
-END_TEST
 
-START_TEST(a_user_is_in_ten_groups_at_most)
+TEST(a_user_is_in_ten_groups_at_most)
 {
     take_step(&(struct step){"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL});
     for (int i = 0; i <= 10; i++) {
@@ -116,7 +113,6 @@ START_TEST(a_user_is_in_ten_groups_at_most)
         free(join);
     }
 }
-END_TEST
 
 /* ---- roles */
 
@@ -146,11 +142,10 @@ static const struct step roles[] = {
     {"GetRole", "{'RoleName':'web'}", "NoSuchEntity", NULL, "The role with name web"},
 };
 
-START_TEST(a_role_says_who_may_assume_it)
+TEST(a_role_says_who_may_assume_it)
 {
     take_steps(roles);
 }
-END_TEST
 
 #define LINKED "AWSServiceRoleForECS"
 
@@ -171,11 +166,10 @@ static const struct step linked[] = {
     {"DeleteServiceLinkedRole", "{'RoleName':'" LINKED "'}", "NoSuchEntity", NULL, NULL},
 };
 
-START_TEST(a_service_linked_role_is_made_once_and_stays_as_it_is)
+TEST(a_service_linked_role_is_made_once_and_stays_as_it_is)
 {
     take_steps(linked);
 }
-END_TEST
 
 /* ---- access keys */
 
@@ -205,7 +199,7 @@ static void ask_of_key(const char *operation, const char *id, const char *more, 
     free(body);
 }
 
-START_TEST(a_user_has_two_keys_that_can_be_put_aside)
+TEST(a_user_has_two_keys_that_can_be_put_aside)
 {
     char *first, *second;
 
@@ -237,7 +231,6 @@ START_TEST(a_user_has_two_keys_that_can_be_put_aside)
     free(first);
     free(second);
 }
-END_TEST
 
 /* ---- what is asked for before a user is deleted */
 
@@ -256,11 +249,10 @@ static const struct step others[] = {
      "iam:CreateLoginProfile"},
 };
 
-START_TEST(users_have_no_passwords_and_devices)
+TEST(users_have_no_passwords_and_devices)
 {
     take_steps(others);
 }
-END_TEST
 
 /* ---- refusals */
 
@@ -286,11 +278,10 @@ static const struct step refusals[] = {
     {"UntagUser", "{'UserName':'a'}", "ValidationException", NULL, "TagKeys"},
 };
 
-START_TEST(what_is_refused_is_told_why)
+TEST(what_is_refused_is_told_why, .rows = ROWS(refusals))
 {
     take_step(&refusals[_i]);
 }
-END_TEST
 
 /* ---- for those who keep what the records say */
 
@@ -307,7 +298,7 @@ static uint64_t changes(void)
     return count;
 }
 
-START_TEST(each_change_is_counted_from_the_second_level_on)
+TEST(each_change_is_counted_from_the_second_level_on)
 {
     static const struct step counted[] = {
         {"CreateUser", "{'UserName':'ann'}", NULL, NULL, NULL},
@@ -333,22 +324,5 @@ START_TEST(each_change_is_counted_from_the_second_level_on)
         &(struct step){"CreateUser", "{'UserName':'anna'}", "EntityAlreadyExists", NULL, NULL});
     ck_assert_uint_eq(changes(), before);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("identities");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_user_is_made_found_in_any_case_renamed_and_deleted);
-    tcase_add_test(tc, pages_of_users_follow_each_other);
-    tcase_add_test(tc, a_group_has_members_whatever_they_are_called);
-    tcase_add_test(tc, a_user_is_in_ten_groups_at_most);
-    tcase_add_test(tc, a_role_says_who_may_assume_it);
-    tcase_add_test(tc, a_service_linked_role_is_made_once_and_stays_as_it_is);
-    tcase_add_test(tc, a_user_has_two_keys_that_can_be_put_aside);
-    tcase_add_test(tc, users_have_no_passwords_and_devices);
-    tcase_add_loop_test(tc, what_is_refused_is_told_why, 0, ROWS(refusals));
-    tcase_add_test(tc, each_change_is_counted_from_the_second_level_on);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -8,7 +8,7 @@
 
 #define MISSING WORKERS "9"
 
-START_TEST(an_instance_drains_and_is_taken_back)
+TEST(an_instance_drains_and_is_taken_back)
 {
     json_t *json = ecs_ok("UpdateContainerInstancesState",
                           "{\"containerInstances\":[\"" WORKERS "1\",\"" MISSING "\"],"
@@ -27,9 +27,8 @@ START_TEST(an_instance_drains_and_is_taken_back)
     ck_assert_str_eq(text_at(json, "containerInstances.0.status"), "ACTIVE");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_deregistered_instance_is_shown_and_cannot_drain)
+TEST(a_deregistered_instance_is_shown_and_cannot_drain)
 {
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}"); /* On the first. */
 
@@ -52,7 +51,6 @@ START_TEST(a_deregistered_instance_is_shown_and_cannot_drain)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "INACTIVE");
     json_decref(json);
 }
-END_TEST
 
 /* The first worker tells how it is. */
 static void report_health(const char *impairment)
@@ -84,7 +82,7 @@ static json_t *ask_health(const char *expected)
     return health;
 }
 
-START_TEST(health_is_told_to_who_asks_for_it)
+TEST(health_is_told_to_who_asks_for_it)
 {
     json_t *json = ask_health("INSUFFICIENT_DATA");
 
@@ -105,9 +103,8 @@ START_TEST(health_is_told_to_who_asks_for_it)
     ck_assert(!at(json, "containerInstances.0.healthStatus"));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(only_a_service_s_task_is_protected)
+TEST(only_a_service_s_task_is_protected)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json = ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\"}");
@@ -137,7 +134,6 @@ START_TEST(only_a_service_s_task_is_protected)
     json_decref(json);
     free(alone);
 }
-END_TEST
 
 static const struct {
     const char *action;
@@ -156,23 +152,10 @@ static const struct {
     {"UpdateTaskProtection", "{\"tasks\":[\"" MISSING "\"]}", "protectionEnabled cannot be null."},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
 {
     ck_assert_ecs_refused(refusals[_i].action, refusals[_i].body, "InvalidParameterException",
                           refusals[_i].text);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("three workers");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, an_instance_drains_and_is_taken_back);
-    tcase_add_test(tc, a_deregistered_instance_is_shown_and_cannot_drain);
-    tcase_add_test(tc, health_is_told_to_who_asks_for_it);
-    tcase_add_test(tc, only_a_service_s_task_is_protected);
-    tcase_add_loop_test(tc, what_makes_no_sense_is_refused, 0,
-                        (int)(sizeof refusals / sizeof refusals[0]));
-    return run_cases("api_instance", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

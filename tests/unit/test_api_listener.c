@@ -28,7 +28,7 @@ static void ck_assert_text(json_t *json, const char *path, const char *expected)
 
 /* ---- listeners */
 
-START_TEST(a_listener_forwards_to_a_group)
+TEST(a_listener_forwards_to_a_group)
 {
     char *listener = make_listener(balancer, 80, group),
          *again = make_listener(balancer, 80, group);
@@ -58,9 +58,8 @@ START_TEST(a_listener_forwards_to_a_group)
     free(listener);
     free(again);
 }
-END_TEST
 
-START_TEST(a_listener_changes)
+TEST(a_listener_changes)
 {
     char *listener = make_listener(balancer, 80, group), *other = make_group("other", "");
     json_t *json;
@@ -88,7 +87,6 @@ START_TEST(a_listener_changes)
     free(listener);
     free(other);
 }
-END_TEST
 
 static const struct {
     const char *more, *code, *piece;
@@ -132,14 +130,13 @@ static const struct {
      "InvalidLoadBalancerAction", "image/png"},
 };
 
-START_TEST(what_a_listener_cannot_do_is_refused_by_name)
+TEST(what_a_listener_cannot_do_is_refused_by_name, .rows = ROWS(wrong_listeners))
 {
     ck_assert_refuses("CreateListener", wrong_listeners[_i].code, wrong_listeners[_i].piece,
                       "{'LoadBalancerArn':'%s',%s}", balancer, wrong_listeners[_i].more);
 }
-END_TEST
 
-START_TEST(a_redirect_has_all_its_parts)
+TEST(a_redirect_has_all_its_parts)
 {
     json_t *json = balancing_ok(
         "CreateListener",
@@ -154,9 +151,8 @@ START_TEST(a_redirect_has_all_its_parts)
     ck_assert_int_eq(number_at(json, "Listeners.0.DefaultActions.0.Order"), 1);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_listener_has_its_attributes)
+TEST(a_listener_has_its_attributes)
 {
     char *listener = make_listener(balancer, 80, group);
     json_t *json = balancing_ok("ModifyListenerAttributes",
@@ -172,7 +168,6 @@ START_TEST(a_listener_has_its_attributes)
     json_decref(json);
     free(listener);
 }
-END_TEST
 
 /* ---- certificates */
 
@@ -190,7 +185,7 @@ static void put_certificate(const char *arn)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
 }
 
-START_TEST(a_listener_has_certificates_for_several_names)
+TEST(a_listener_has_certificates_for_several_names)
 {
     char *listener;
     json_t *json;
@@ -235,9 +230,8 @@ START_TEST(a_listener_has_certificates_for_several_names)
     json_decref(json);
     free(listener);
 }
-END_TEST
 
-START_TEST(a_network_load_balancer_listens_for_tcp)
+TEST(a_network_load_balancer_listens_for_tcp)
 {
     char *network = make_balancer("net", ",'Type':'network'");
     char *tcp =
@@ -274,7 +268,6 @@ START_TEST(a_network_load_balancer_listens_for_tcp)
     free(network);
     free(tcp);
 }
-END_TEST
 
 /* ---- rules */
 
@@ -294,7 +287,7 @@ static void ck_assert_rules(const char *listener, const char *expected)
     json_decref(json);
 }
 
-START_TEST(rules_are_in_the_order_of_their_priority)
+TEST(rules_are_in_the_order_of_their_priority)
 {
     char *listener = make_listener(balancer, 80, group);
     char *five = make_rule(listener, 5, FIXED), *one = make_rule(listener, 1, FIXED);
@@ -317,9 +310,8 @@ START_TEST(rules_are_in_the_order_of_their_priority)
     free(five);
     free(one);
 }
-END_TEST
 
-START_TEST(the_default_rule_is_the_listeners)
+TEST(the_default_rule_is_the_listeners)
 {
     char *listener = make_listener(balancer, 80, group);
     char *arn = text_taken(balancing_ok("DescribeRules", "{'ListenerArn':'%s'}", listener),
@@ -335,9 +327,8 @@ START_TEST(the_default_rule_is_the_listeners)
     free(listener);
     free(arn);
 }
-END_TEST
 
-START_TEST(a_rule_changes_and_holds_its_group)
+TEST(a_rule_changes_and_holds_its_group)
 {
     char *listener = make_listener(balancer, 80, group), *other = make_group("other", "");
     char *forward = mem_format("{'Type':'forward','TargetGroupArn':'%s'}", other);
@@ -360,7 +351,6 @@ START_TEST(a_rule_changes_and_holds_its_group)
     free(forward);
     free(rule);
 }
-END_TEST
 
 static const struct {
     const char *condition, *piece; /* NULL: it is taken. */
@@ -391,7 +381,7 @@ static const struct {
     {"{'Field':'path-pattern','Values':['/a']},{'Field':'path-pattern','Values':['/b']}", "one"},
 };
 
-START_TEST(conditions_have_their_form)
+TEST(conditions_have_their_form, .rows = ROWS(conditions))
 {
     char *listener = make_listener(balancer, 80, group);
     char *request =
@@ -405,11 +395,10 @@ START_TEST(conditions_have_their_form)
     free(request);
     free(listener);
 }
-END_TEST
 
 /* ---- tags */
 
-START_TEST(everything_has_tags)
+TEST(everything_has_tags)
 {
     char *listener = make_listener(balancer, 80, group), *rule = make_rule(listener, 1, FIXED);
     char *all = mem_format("'ResourceArns':['%s','%s','%s','%s']", balancer, group, listener, rule);
@@ -432,10 +421,9 @@ START_TEST(everything_has_tags)
     free(rule);
     free(all);
 }
-END_TEST
 
 /* One of several is not there: none of them gets the tags. */
-START_TEST(tags_are_put_on_all_or_none)
+TEST(tags_are_put_on_all_or_none)
 {
     json_t *json;
 
@@ -447,26 +435,5 @@ START_TEST(tags_are_put_on_all_or_none)
     ck_assert_uint_eq(count_at(json, "TagDescriptions.0.Tags"), 0);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("listener");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_listener_forwards_to_a_group);
-    tcase_add_test(tc, a_listener_changes);
-    tcase_add_loop_test(tc, what_a_listener_cannot_do_is_refused_by_name, 0,
-                        sizeof wrong_listeners / sizeof *wrong_listeners);
-    tcase_add_test(tc, a_redirect_has_all_its_parts);
-    tcase_add_test(tc, a_listener_has_its_attributes);
-    tcase_add_test(tc, a_listener_has_certificates_for_several_names);
-    tcase_add_test(tc, a_network_load_balancer_listens_for_tcp);
-    tcase_add_test(tc, rules_are_in_the_order_of_their_priority);
-    tcase_add_test(tc, the_default_rule_is_the_listeners);
-    tcase_add_test(tc, a_rule_changes_and_holds_its_group);
-    tcase_add_loop_test(tc, conditions_have_their_form, 0, sizeof conditions / sizeof *conditions);
-    tcase_add_test(tc, everything_has_tags);
-    tcase_add_test(tc, tags_are_put_on_all_or_none);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -31,7 +31,7 @@ static void furnish_balanced(void)
     add_group();
 }
 
-START_TEST(a_service_shows_the_load_balancers_that_it_was_given)
+TEST(a_service_shows_the_load_balancers_that_it_was_given)
 {
     json_t *json = ecs_ok("CreateService", CREATE("\"loadBalancers\":[" BALANCER "],"
                                                   "\"role\":\"ecsServiceRole\""));
@@ -51,9 +51,8 @@ START_TEST(a_service_shows_the_load_balancers_that_it_was_given)
                      GROUP);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(an_empty_list_takes_them_from_it)
+TEST(an_empty_list_takes_them_from_it)
 {
     json_t *json;
 
@@ -68,9 +67,8 @@ START_TEST(an_empty_list_takes_them_from_it)
     ck_assert_uint_eq(count_at(json, "service.deployments"), 2);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(task_sets_have_load_balancers_of_their_own)
+TEST(task_sets_have_load_balancers_of_their_own)
 {
     json_t *json;
 
@@ -81,7 +79,6 @@ START_TEST(task_sets_have_load_balancers_of_their_own)
     ck_assert_str_eq(text_at(json, "taskSet.loadBalancers.0.targetGroupArn"), GROUP);
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *body, *type, *text;
@@ -119,13 +116,12 @@ static const struct {
      "Health check grace period is only valid for services configured to use load balancers"},
 };
 
-START_TEST(what_it_cannot_have_is_refused_by_name)
+TEST(what_it_cannot_have_is_refused_by_name, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused("CreateService", refused[_i].body, refused[_i].type, refused[_i].text);
 }
-END_TEST
 
-START_TEST(an_update_to_a_strategy_that_shifts_needs_two_groups)
+TEST(an_update_to_a_strategy_that_shifts_needs_two_groups)
 {
     json_decref(ecs_ok("CreateService", CREATE("\"loadBalancers\":[" BALANCER "]")));
     ck_assert_ecs_refused("UpdateService",
@@ -133,18 +129,5 @@ START_TEST(an_update_to_a_strategy_that_shifts_needs_two_groups)
                           "\"BLUE_GREEN\",\"bakeTimeInMinutes\":1}}",
                           "ClientException", "advancedConfiguration field is required");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_load_balancer");
-
-    tcase_add_checked_fixture(tc, furnish_balanced, world_close);
-    tcase_add_test(tc, a_service_shows_the_load_balancers_that_it_was_given);
-    tcase_add_test(tc, an_empty_list_takes_them_from_it);
-    tcase_add_test(tc, task_sets_have_load_balancers_of_their_own);
-    tcase_add_loop_test(tc, what_it_cannot_have_is_refused_by_name, 0,
-                        (int)(sizeof refused / sizeof *refused));
-    tcase_add_test(tc, an_update_to_a_strategy_that_shifts_needs_two_groups);
-    return run_cases("api_load_balancer", tc);
-}
+SUITE(.set_up = furnish_balanced, .tear_down = world_close);

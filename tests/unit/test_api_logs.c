@@ -39,7 +39,7 @@ static void logs_refused(const char *operation, const char *body, const char *ty
     free(reply.body);
 }
 
-START_TEST(a_group_is_read_back_as_it_was_made)
+TEST(a_group_is_read_back_as_it_was_made)
 {
     json_t *answer;
 
@@ -61,9 +61,8 @@ START_TEST(a_group_is_read_back_as_it_was_made)
     logs_refused("DeleteLogGroup", "{\"logGroupName\":\"/ecs/web\"}", "ResourceNotFoundException",
                  "does not exist");
 }
-END_TEST
 
-START_TEST(a_group_keeps_for_days_or_for_ever)
+TEST(a_group_keeps_for_days_or_for_ever)
 {
     json_t *answer;
 
@@ -81,7 +80,6 @@ START_TEST(a_group_keeps_for_days_or_for_ever)
     logs_refused("PutRetentionPolicy", "{\"logGroupName\":\"other\",\"retentionInDays\":14}",
                  "ResourceNotFoundException", "does not exist");
 }
-END_TEST
 
 /* The tags of the group, in order: "a=1,b=". */
 static void ck_assert_tags(const char *operation, const char *body, const char *expected)
@@ -96,7 +94,7 @@ static void ck_assert_tags(const char *operation, const char *body, const char *
     json_decref(answer);
 }
 
-START_TEST(a_group_has_tags_by_either_way)
+TEST(a_group_has_tags_by_either_way)
 {
     logs_do("CreateLogGroup", "{\"logGroupName\":\"/ecs/web\",\"tags\":{\"a\":\"1\",\"b\":\"\"}}");
     ck_assert_tags("ListTagsForResource", "{\"resourceArn\":\"" GROUP_ARN "\"}", "a=1,b=,");
@@ -109,9 +107,8 @@ START_TEST(a_group_has_tags_by_either_way)
     logs_refused("TagResource", "{\"resourceArn\":\"arn:aws:logs:x:y:other:z\",\"tags\":{}}",
                  "InvalidParameterException", "resourceArn");
 }
-END_TEST
 
-START_TEST(groups_are_listed_by_name_in_pages)
+TEST(groups_are_listed_by_name_in_pages)
 {
     scope(text_free) char *next = NULL, *body = NULL;
     json_t *answer;
@@ -142,9 +139,8 @@ START_TEST(groups_are_listed_by_name_in_pages)
     logs_refused("DescribeLogGroups", "{\"nextToken\":\"x\"}", "InvalidParameterException",
                  "nextToken");
 }
-END_TEST
 
-START_TEST(what_no_group_can_be_is_refused_by_name)
+TEST(what_no_group_can_be_is_refused_by_name)
 {
     logs_refused("CreateLogGroup", "{\"logGroupName\":\"a b\"}", "InvalidParameterException",
                  "logGroupName");
@@ -155,7 +151,6 @@ START_TEST(what_no_group_can_be_is_refused_by_name)
     logs_refused("CreateLogGroup", "{\"logGroupName\":\"a\",\"logGroupClass\":\"DELIVERY\"}",
                  "InvalidParameterException", "logGroupClass");
 }
-END_TEST
 
 /* ---- metric filters */
 
@@ -201,7 +196,7 @@ static void ck_assert_filters(const char *members, const char *expected)
     ck_assert_str_eq(buffer_text(&seen), expected);
 }
 
-START_TEST(a_filter_is_kept_with_its_group)
+TEST(a_filter_is_kept_with_its_group)
 {
     json_t *answer;
 
@@ -228,9 +223,8 @@ START_TEST(a_filter_is_kept_with_its_group)
     logs_do("CreateLogGroup", "{\"logGroupName\":\"a\"}");
     ck_assert_filters("\"limit\":50", "");
 }
-END_TEST
 
-START_TEST(filters_are_listed_by_name_in_pages)
+TEST(filters_are_listed_by_name_in_pages)
 {
     logs_do("CreateLogGroup", "{\"logGroupName\":\"a\"}");
     logs_do("CreateLogGroup", "{\"logGroupName\":\"b\"}");
@@ -247,9 +241,8 @@ START_TEST(filters_are_listed_by_name_in_pages)
     logs_refused("DescribeMetricFilters", "{\"nextToken\":\"x\"}", "InvalidParameterException",
                  "nextToken");
 }
-END_TEST
 
-START_TEST(a_group_has_a_hundred_filters)
+TEST(a_group_has_a_hundred_filters)
 {
     scope(text_free) char *more = filter_body("a", "more", "", COUNTS);
 
@@ -262,7 +255,6 @@ START_TEST(a_group_has_a_hundred_filters)
     logs_refused("PutMetricFilter", more, "LimitExceededException", "100");
     put_filter("a", "7", "ERROR", COUNTS);
 }
-END_TEST
 
 static const struct {
     const char *name, *pattern, *to, *piece;
@@ -281,16 +273,15 @@ static const struct {
     {"f", "", COUNTS ",\"unit\":\"Miles\"", "Unit"},
 };
 
-START_TEST(what_no_filter_can_be_is_refused_by_name)
+TEST(what_no_filter_can_be_is_refused_by_name, .rows = ROWS(wrong_filters))
 {
     scope(text_free) char *body =
         filter_body("a", wrong_filters[_i].name, wrong_filters[_i].pattern, wrong_filters[_i].to);
 
     logs_refused("PutMetricFilter", body, "InvalidParameterException", wrong_filters[_i].piece);
 }
-END_TEST
 
-START_TEST(a_pattern_is_tried_on_messages)
+TEST(a_pattern_is_tried_on_messages)
 {
     json_t *answer =
         logs_ok("TestMetricFilter", "{\"filterPattern\":\"[..., status=5*, bytes]\","
@@ -303,22 +294,5 @@ START_TEST(a_pattern_is_tried_on_messages)
     ck_assert_str_eq(text_at(answer, "matches.0.extractedValues.$status"), "503");
     json_decref(answer);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("logs");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_group_is_read_back_as_it_was_made);
-    tcase_add_test(tc, a_group_keeps_for_days_or_for_ever);
-    tcase_add_test(tc, a_group_has_tags_by_either_way);
-    tcase_add_test(tc, groups_are_listed_by_name_in_pages);
-    tcase_add_test(tc, what_no_group_can_be_is_refused_by_name);
-    tcase_add_test(tc, a_filter_is_kept_with_its_group);
-    tcase_add_test(tc, filters_are_listed_by_name_in_pages);
-    tcase_add_test(tc, a_group_has_a_hundred_filters);
-    tcase_add_loop_test(tc, what_no_filter_can_be_is_refused_by_name, 0, ROWS(wrong_filters));
-    tcase_add_test(tc, a_pattern_is_tried_on_messages);
-    return run_cases("api_logs", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -39,14 +39,13 @@ static const struct {
      "Network Configuration must be provided"},
 };
 
-START_TEST(a_network_is_given_to_those_who_need_one)
+TEST(a_network_is_given_to_those_who_need_one, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, "InvalidParameterException",
                           refused[_i].piece);
 }
-END_TEST
 
-START_TEST(such_a_task_needs_a_worker_that_can)
+TEST(such_a_task_needs_a_worker_that_can)
 {
     json_t *json = ecs_ok("DescribeTaskDefinition", "{\"taskDefinition\":\"own\"}");
 
@@ -55,7 +54,6 @@ START_TEST(such_a_task_needs_a_worker_that_can)
                      "ecs.capability.task-eni");
     json_decref(json);
 }
-END_TEST
 
 /* What the worker says once the task has its address. */
 static void report_address(const char *task_arn)
@@ -79,7 +77,7 @@ static void report_address(const char *task_arn)
     world_do(&command);
 }
 
-START_TEST(an_address_is_shown_as_an_elastic_network_interface)
+TEST(an_address_is_shown_as_an_elastic_network_interface)
 {
     json_t *json =
         ecs_ok("RunTask", "{\"taskDefinition\":\"own\"" NETWORK("subnet-us-east-1a") "}");
@@ -103,9 +101,8 @@ START_TEST(an_address_is_shown_as_an_elastic_network_interface)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
-START_TEST(an_instance_outside_the_subnets_gets_no_task)
+TEST(an_instance_outside_the_subnets_gets_no_task)
 {
     json_t *json =
         ecs_ok("StartTask", "{\"taskDefinition\":\"own\",\"containerInstances\":[\"" WORKERS
@@ -116,17 +113,5 @@ START_TEST(an_instance_outside_the_subnets_gets_no_task)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "LOCATION");
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_network");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_network_is_given_to_those_who_need_one, 0,
-                        sizeof refused / sizeof *refused);
-    tcase_add_test(tc, such_a_task_needs_a_worker_that_can);
-    tcase_add_test(tc, an_address_is_shown_as_an_elastic_network_interface);
-    tcase_add_test(tc, an_instance_outside_the_subnets_gets_no_task);
-    return run_cases("api_network", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -5,7 +5,7 @@
 #include "server/api/page.h"
 #include "tests/unit/cases.h"
 
-START_TEST(a_token_leads_back_to_its_position)
+TEST(a_token_leads_back_to_its_position)
 {
     static const uint64_t seqs[] = {0, 1, 255, 1u << 20, UINT64_MAX};
 
@@ -18,9 +18,8 @@ START_TEST(a_token_leads_back_to_its_position)
         free(token);
     }
 }
-END_TEST
 
-START_TEST(positions_of_every_length_survive)
+TEST(positions_of_every_length_survive)
 {
     uint8_t position[PAGE_POSITION_MAX], back[PAGE_POSITION_MAX];
 
@@ -35,18 +34,16 @@ START_TEST(positions_of_every_length_survive)
         free(token);
     }
 }
-END_TEST
 
-START_TEST(no_token_is_the_beginning)
+TEST(no_token_is_the_beginning)
 {
     uint64_t seq = 77;
 
     ck_assert_int_eq(page_seq("ListTasks", NULL, &seq), 0);
     ck_assert_uint_eq(seq, 0);
 }
-END_TEST
 
-START_TEST(a_token_of_another_listing_is_refused)
+TEST(a_token_of_another_listing_is_refused)
 {
     char *token = page_token_seq("ListTasks", 5);
     uint64_t seq = 77;
@@ -55,9 +52,8 @@ START_TEST(a_token_of_another_listing_is_refused)
     ck_assert_uint_eq(seq, 77);
     free(token);
 }
-END_TEST
 
-START_TEST(a_changed_token_is_refused)
+TEST(a_changed_token_is_refused)
 {
     char *token = page_token_seq("ListTasks", 5);
     uint64_t seq;
@@ -71,9 +67,8 @@ START_TEST(a_changed_token_is_refused)
     }
     free(token);
 }
-END_TEST
 
-START_TEST(what_was_never_a_token_is_refused)
+TEST(what_was_never_a_token_is_refused)
 {
     char long_one[2048];
     const char *texts[] = {"", "x", "=", "==", "====", "AAAA", "not base64 at all!", long_one};
@@ -83,18 +78,4 @@ START_TEST(what_was_never_a_token_is_refused)
     memset(long_one + sizeof long_one - 4, 0, 4);
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         ck_assert_int_eq(page_seq("ListTasks", texts[i], &seq), PAGE_BAD_TOKEN);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("page");
-
-    tcase_add_test(tc, a_token_leads_back_to_its_position);
-    tcase_add_test(tc, positions_of_every_length_survive);
-    tcase_add_test(tc, no_token_is_the_beginning);
-    tcase_add_test(tc, a_token_of_another_listing_is_refused);
-    tcase_add_test(tc, a_changed_token_is_refused);
-    tcase_add_test(tc, what_was_never_a_token_is_refused);
-    return run_cases("api_page", tc);
 }

@@ -33,7 +33,7 @@ static void put(const char *name, const char *type, const char *value)
     free(body);
 }
 
-START_TEST(a_parameter_is_put_read_and_put_again)
+TEST(a_parameter_is_put_read_and_put_again)
 {
     json_t *answer;
 
@@ -56,7 +56,6 @@ START_TEST(a_parameter_is_put_read_and_put_again)
     ck_assert_str_eq(text_at(answer, "Parameter.Selector"), ":2");
     json_decref(answer);
 }
-END_TEST
 
 static void put_again(const char *value)
 {
@@ -66,7 +65,7 @@ static void put_again(const char *value)
     free(body);
 }
 
-START_TEST(what_a_parameter_was_is_told_in_pages)
+TEST(what_a_parameter_was_is_told_in_pages)
 {
     json_t *answer;
     char *body;
@@ -92,9 +91,8 @@ START_TEST(what_a_parameter_was_is_told_in_pages)
     json_decref(answer);
     free(body);
 }
-END_TEST
 
-START_TEST(before_level_2_the_newest_is_kept)
+TEST(before_level_2_the_newest_is_kept)
 {
     json_t *answer;
 
@@ -105,9 +103,8 @@ START_TEST(before_level_2_the_newest_is_kept)
     ck_assert_int_eq(number_at(answer, "Parameters.0.Version"), 2);
     json_decref(answer);
 }
-END_TEST
 
-START_TEST(so_much_of_what_it_was_is_kept)
+TEST(so_much_of_what_it_was_is_kept)
 {
     char *large = mem_zeroed(1, LIMIT_PARAMETER_BYTES + 1);
     json_t *answer;
@@ -128,9 +125,8 @@ START_TEST(so_much_of_what_it_was_is_kept)
     json_decref(answer);
     free(large);
 }
-END_TEST
 
-START_TEST(a_secure_one_is_told_who_asks_for_that)
+TEST(a_secure_one_is_told_who_asks_for_that)
 {
     json_t *answer;
     char *first;
@@ -152,7 +148,6 @@ START_TEST(a_secure_one_is_told_who_asks_for_that)
     ck_assert_str_eq(text_at(answer, "InvalidParameters.0"), "x");
     json_decref(answer);
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *names; /* The last letter of each. */
@@ -176,7 +171,7 @@ static const struct {
     {"DescribeParameters", "{\"ParameterFilters\":[{\"Key\":\"tag:t\",\"Values\":[\"2\"]}]}", ""},
 };
 
-START_TEST(parameters_are_listed_by_path_and_filter)
+TEST(parameters_are_listed_by_path_and_filter)
 {
     put("/p/b", "String", "x");
     put("/p/a", "String", "x");
@@ -201,9 +196,8 @@ START_TEST(parameters_are_listed_by_path_and_filter)
         json_decref(list);
     }
 }
-END_TEST
 
-START_TEST(parameters_are_deleted_and_their_tags_kept_in_step)
+TEST(parameters_are_deleted_and_their_tags_kept_in_step)
 {
     json_t *answer;
 
@@ -226,7 +220,6 @@ START_TEST(parameters_are_deleted_and_their_tags_kept_in_step)
     put("a", "String", "x");
     json_decref(systems_ok("DeleteParameter", "{\"Name\":\"a\"}"));
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *type, *piece;
@@ -259,7 +252,7 @@ static const struct {
      "Cais does not serve ssm:LabelParameterVersion."},
 };
 
-START_TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
+TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
 {
     put("a", "String", "x");
     for (size_t row = 0; row < sizeof refusals / sizeof *refusals; row++) {
@@ -270,20 +263,5 @@ START_TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
         free(reply.body);
     }
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("parameters");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_parameter_is_put_read_and_put_again);
-    tcase_add_test(tc, what_a_parameter_was_is_told_in_pages);
-    tcase_add_test(tc, before_level_2_the_newest_is_kept);
-    tcase_add_test(tc, so_much_of_what_it_was_is_kept);
-    tcase_add_test(tc, a_secure_one_is_told_who_asks_for_that);
-    tcase_add_test(tc, parameters_are_listed_by_path_and_filter);
-    tcase_add_test(tc, parameters_are_deleted_and_their_tags_kept_in_step);
-    tcase_add_test(tc, what_is_refused_is_told_in_its_own_words_and_never_with_a_value);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -86,7 +86,7 @@ static const struct step inlines[] = {
      "was not found"},
 };
 
-START_TEST(policies_are_put_on_users_groups_and_roles_alike)
+TEST(policies_are_put_on_users_groups_and_roles_alike, .rows = ROWS(kinds))
 {
     for (size_t i = 0; i < sizeof inlines / sizeof *inlines; i++) {
         struct step step = inlines[i];
@@ -101,9 +101,8 @@ START_TEST(policies_are_put_on_users_groups_and_roles_alike)
         step_of((size_t)_i, step);
     }
 }
-END_TEST
 
-START_TEST(inline_policies_have_a_size_together)
+TEST(inline_policies_have_a_size_together)
 {
     char *filler = mem_zeroed(1, 1001), *body;
 
@@ -119,7 +118,6 @@ START_TEST(inline_policies_have_a_size_together)
     }
     free(filler);
 }
-END_TEST
 
 /* ---- boundaries */
 
@@ -149,11 +147,10 @@ static const struct step boundaries[] = {
      NULL, NULL},
 };
 
-START_TEST(a_boundary_is_a_managed_policy)
+TEST(a_boundary_is_a_managed_policy)
 {
     take_steps(boundaries);
 }
-END_TEST
 
 /* ---- managed ones */
 
@@ -202,14 +199,13 @@ static const struct step managed[] = {
      "one of AWS's, which cannot be changed"},
 };
 
-START_TEST(a_managed_policy_has_versions)
+TEST(a_managed_policy_has_versions)
 {
     take_steps(managed);
 }
-END_TEST
 
 /* Each once, in pages. */
-START_TEST(the_accounts_policies_are_listed_before_those_of_aws)
+TEST(the_accounts_policies_are_listed_before_those_of_aws)
 {
     char marker[400] = "", last[200] = "";
     size_t seen = 0;
@@ -234,17 +230,5 @@ START_TEST(the_accounts_policies_are_listed_before_those_of_aws)
     } while (*marker);
     ck_assert_uint_eq(seen, 2 + managed_policy_count());
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("policies");
-
-    tcase_add_checked_fixture(tc, open_policies, world_close);
-    tcase_add_loop_test(tc, policies_are_put_on_users_groups_and_roles_alike, 0, ROWS(kinds));
-    tcase_add_test(tc, inline_policies_have_a_size_together);
-    tcase_add_test(tc, a_boundary_is_a_managed_policy);
-    tcase_add_test(tc, a_managed_policy_has_versions);
-    tcase_add_test(tc, the_accounts_policies_are_listed_before_those_of_aws);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_policies, .tear_down = world_close);

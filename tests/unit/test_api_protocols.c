@@ -54,7 +54,7 @@ static const struct recorded *in_json(const char *operation)
     return row;
 }
 
-START_TEST(a_request_is_the_same_in_each_protocol)
+TEST(a_request_is_the_same_in_each_protocol, .rows = ROWS(recorded))
 {
     const struct recorded *row = &recorded[_i];
     char *json = read_recorded(in_json(row->operation)), *found = read_recorded(row);
@@ -65,7 +65,6 @@ START_TEST(a_request_is_the_same_in_each_protocol)
     free(json);
     free(found);
 }
-END_TEST
 
 /* ---- answers */
 
@@ -172,7 +171,7 @@ static char *text_of(const struct reply *reply)
     return text;
 }
 
-START_TEST(an_answer_has_the_form_that_its_client_reads)
+TEST(an_answer_has_the_form_that_its_client_reads, .in = "answers", .rows = ROWS(answers))
 {
     int fd = dial();
     struct reply reply;
@@ -188,15 +187,5 @@ START_TEST(an_answer_has_the_form_that_its_client_reads)
     free(text);
     free(reply.body);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *messages = tcase_create("messages");
-    TCase *forms = tcase_create("answers");
-
-    tcase_add_loop_test(messages, a_request_is_the_same_in_each_protocol, 0, ROWS(recorded));
-    tcase_add_checked_fixture(forms, world_open, world_close);
-    tcase_add_loop_test(forms, an_answer_has_the_form_that_its_client_reads, 0, ROWS(answers));
-    return run_cases("api", messages, forms);
-}
+CASE("answers", .set_up = world_open, .tear_down = world_close);

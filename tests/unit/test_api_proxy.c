@@ -252,7 +252,7 @@ static void reach(struct manager *manager)
     loop_until(has_heard(manager->api, &heard, "GET"));
 }
 
-START_TEST(a_task_talks_with_the_api)
+TEST(a_task_talks_with_the_api)
 {
     scope(buffer_fini) struct buffer heard = {0};
 
@@ -265,7 +265,6 @@ START_TEST(a_task_talks_with_the_api)
     hear_all(managers[0].api, &heard);
     ck_assert_uint_eq(heard.len, 0);
 }
-END_TEST
 
 /* Fill the way from `from` until it takes no more. Returns how much it took. */
 static size_t fill(int from)
@@ -285,7 +284,7 @@ static size_t fill(int from)
     return sum;
 }
 
-START_TEST(who_does_not_read_slows_the_other)
+TEST(who_does_not_read_slows_the_other, .rows = 2)
 {
     scope(buffer_fini) struct buffer heard = {0};
     size_t sum;
@@ -301,9 +300,8 @@ START_TEST(who_does_not_read_slows_the_other)
     hear_all(to, &heard); /* All arrives, though the other has gone. */
     ck_assert_uint_eq(heard.len, sum);
 }
-END_TEST
 
-START_TEST(any_manager_will_do)
+TEST(any_manager_will_do)
 {
     old_open();
     manager_open(&managers[0]);
@@ -318,7 +316,6 @@ START_TEST(any_manager_will_do)
     reach(&managers[0]);
     close(task);
 }
-END_TEST
 
 static const struct {
     const char *head, *says;
@@ -328,7 +325,7 @@ static const struct {
     {"POST / HTTP/1.1\r\nsmithy-protocol: rpc-v2-cbor\r\n\r\n", "Content-Length: 0\r\n"},
 };
 
-START_TEST(whom_no_manager_takes_learns_it_in_his_own_form)
+TEST(whom_no_manager_takes_learns_it_in_his_own_form, .rows = ROWS(forms))
 {
     scope(buffer_fini) struct buffer heard = {0};
 
@@ -340,9 +337,8 @@ START_TEST(whom_no_manager_takes_learns_it_in_his_own_form)
                       strstr(buffer_text(&heard), forms[_i].says),
                   "%s", buffer_text(&heard));
 }
-END_TEST
 
-START_TEST(one_task_does_not_take_all_places)
+TEST(one_task_does_not_take_all_places)
 {
     scope(buffer_fini) struct buffer heard = {0};
     int silent[LIMIT_TASK_TUNNELS], late;
@@ -361,18 +357,5 @@ START_TEST(one_task_does_not_take_all_places)
     for (size_t i = 0; i < LIMIT_TASK_TUNNELS; i++)
         close(silent[i]);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_proxy");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_talks_with_the_api);
-    tcase_add_loop_test(tc, who_does_not_read_slows_the_other, 0, 2);
-    tcase_add_test(tc, any_manager_will_do);
-    tcase_add_loop_test(tc, whom_no_manager_takes_learns_it_in_his_own_form, 0,
-                        sizeof forms / sizeof *forms);
-    tcase_add_test(tc, one_task_does_not_take_all_places);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -58,16 +58,15 @@ static const struct {
     size_t bindings;
 } shown[] = {{"127.0.0.1", 1}, {"192.0.2.100", 0}, {"", 0}};
 
-START_TEST(bindings_are_shown_if_the_public_address_is_the_worker_s)
+TEST(bindings_are_shown_if_the_public_address_is_the_worker_s, .rows = ROWS(shown))
 {
     json_t *json = describe_reported(shown[_i].public_address, "");
 
     ck_assert_uint_eq(count_at(json, "tasks.0.containers.0.networkBindings"), shown[_i].bindings);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(what_is_too_long_for_an_address_is_cut)
+TEST(what_is_too_long_for_an_address_is_cut)
 {
     scope(text_free) char *long_text = mem_format("%01000d", 0);
     json_t *json = describe_reported(long_text, long_text);
@@ -76,9 +75,8 @@ START_TEST(what_is_too_long_for_an_address_is_cut)
                       64);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_cluster_at_level_1_takes_the_interface_without_them)
+TEST(a_cluster_at_level_1_takes_the_interface_without_them)
 {
     State__NetworkInterface *interface =
         (State__NetworkInterface *)message_new(&state__network_interface__descriptor);
@@ -92,16 +90,5 @@ START_TEST(a_cluster_at_level_1_takes_the_interface_without_them)
     ck_assert_str_eq(interface->address, "10.81.3.2");
     message_free(&interface->base);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_public");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_loop_test(tc, bindings_are_shown_if_the_public_address_is_the_worker_s, 0,
-                        sizeof shown / sizeof *shown);
-    tcase_add_test(tc, what_is_too_long_for_an_address_is_cut);
-    tcase_add_test(tc, a_cluster_at_level_1_takes_the_interface_without_them);
-    return run_cases("api_public", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -76,7 +76,7 @@ static int push(const char *repository, const char *digest, const char *tag)
     return code;
 }
 
-START_TEST(a_repository_is_made_described_and_deleted)
+TEST(a_repository_is_made_described_and_deleted)
 {
     json_t *answer =
         ecr_ok("CreateRepository",
@@ -107,9 +107,8 @@ START_TEST(a_repository_is_made_described_and_deleted)
     ecr_refused("DeleteRepository", "{\"repositoryName\":\"team/web\"}",
                 "RepositoryNotFoundException", "registry with id '000000000000'");
 }
-END_TEST
 
-START_TEST(a_repository_has_tags)
+TEST(a_repository_has_tags)
 {
     static const char arn[] =
         "{\"resourceArn\":\"arn:aws:ecr:us-east-1:000000000000:repository/web\"";
@@ -130,9 +129,8 @@ START_TEST(a_repository_has_tags)
     ecr_refused("ListTagsForResource", "{\"resourceArn\":\"arn:aws:ecr:r:1:image/web\"}",
                 "InvalidParameterException", "no repository's ARN");
 }
-END_TEST
 
-START_TEST(what_no_registry_does_is_refused_by_name)
+TEST(what_no_registry_does_is_refused_by_name)
 {
     ecr_refused("CreateRepository", "{\"repositoryName\":\"Web\"}", "InvalidParameterException",
                 "'Web' is no repository's name");
@@ -152,9 +150,8 @@ START_TEST(what_no_registry_does_is_refused_by_name)
                 "InvalidParameterException", "no registry '111111111111'");
     ecr_refused("PutLifecyclePolicy", "{}", "UnknownOperationException", "PutLifecyclePolicy");
 }
-END_TEST
 
-START_TEST(repositories_are_listed_in_pages)
+TEST(repositories_are_listed_in_pages)
 {
     scope(text_free) char *next = NULL;
     json_t *answer;
@@ -174,9 +171,8 @@ START_TEST(repositories_are_listed_in_pages)
     ecr_refused("DescribeRepositories", "{\"nextToken\":\"x\"}", "InvalidParameterException",
                 "nextToken");
 }
-END_TEST
 
-START_TEST(images_are_listed_as_they_were_pushed)
+TEST(images_are_listed_as_they_were_pushed)
 {
     json_t *answer;
 
@@ -212,9 +208,8 @@ START_TEST(images_are_listed_as_they_were_pushed)
                 "{\"repositoryName\":\"web\",\"imageIds\":[{\"imageTag\":\"v2\"}]}",
                 "ImageNotFoundException", "'v2'");
 }
-END_TEST
 
-START_TEST(images_are_listed_in_pages)
+TEST(images_are_listed_in_pages)
 {
     scope(text_free) char *next = NULL;
     json_t *answer;
@@ -232,9 +227,8 @@ START_TEST(images_are_listed_in_pages)
     ck_assert_str_eq(text_at(answer, "imageIds.0.imageTag"), "v2");
     json_decref(answer);
 }
-END_TEST
 
-START_TEST(an_immutable_repository_keeps_its_tags)
+TEST(an_immutable_repository_keeps_its_tags)
 {
     json_t *answer;
 
@@ -247,9 +241,8 @@ START_TEST(an_immutable_repository_keeps_its_tags)
     ck_assert_str_eq(text_at(answer, "imageIds.0.imageDigest"), ONE);
     json_decref(answer);
 }
-END_TEST
 
-START_TEST(an_image_with_all_its_tags_is_pushed_again)
+TEST(an_image_with_all_its_tags_is_pushed_again)
 {
     create("web", "");
     for (unsigned i = 0; i < LIMIT_IMAGE_TAGS; i++) {
@@ -261,9 +254,8 @@ START_TEST(an_image_with_all_its_tags_is_pushed_again)
     ck_assert_int_eq(push("web", ONE, "v7"), 0);
     ck_assert_int_eq(push("web", ONE, NULL), 0);
 }
-END_TEST
 
-START_TEST(a_repository_with_images_is_deleted_by_force_alone)
+TEST(a_repository_with_images_is_deleted_by_force_alone)
 {
     json_t *answer;
 
@@ -283,9 +275,8 @@ START_TEST(a_repository_with_images_is_deleted_by_force_alone)
     ck_assert_uint_eq(count_at(answer, "imageIds"), 1);
     json_decref(answer);
 }
-END_TEST
 
-START_TEST(a_login_is_base64_of_a_user_and_a_password)
+TEST(a_login_is_base64_of_a_user_and_a_password)
 {
     json_t *answer = ecr_ok("GetAuthorizationToken", "{}");
     scope(buffer_fini) struct buffer pair = {0};
@@ -300,22 +291,5 @@ START_TEST(a_login_is_base64_of_a_user_and_a_password)
     ecr_refused("GetAuthorizationToken", "{\"registryIds\":[\"111111111111\"]}",
                 "InvalidParameterException", "no registry '111111111111'");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("registry");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_repository_is_made_described_and_deleted);
-    tcase_add_test(tc, a_repository_has_tags);
-    tcase_add_test(tc, what_no_registry_does_is_refused_by_name);
-    tcase_add_test(tc, repositories_are_listed_in_pages);
-    tcase_add_test(tc, images_are_listed_as_they_were_pushed);
-    tcase_add_test(tc, images_are_listed_in_pages);
-    tcase_add_test(tc, an_immutable_repository_keeps_its_tags);
-    tcase_add_test(tc, an_image_with_all_its_tags_is_pushed_again);
-    tcase_add_test(tc, a_repository_with_images_is_deleted_by_force_alone);
-    tcase_add_test(tc, a_login_is_base64_of_a_user_and_a_password);
-    return run_cases("api_registry", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -38,7 +38,7 @@ static void open_service(void)
 
 /* What Terraform does after an update: the deployment whose revision has the digits of the primary.
  */
-START_TEST(an_update_is_found_by_its_revision)
+TEST(an_update_is_found_by_its_revision)
 {
     json_t *json = ecs_ok("UpdateService", "{\"service\":\"web\",\"taskDefinition\":\"web:2\"}");
     char *digits = mem_string(strchr(text_at(json, "service.deployments.0.id"), '/') + 1);
@@ -72,9 +72,8 @@ START_TEST(an_update_is_found_by_its_revision)
     free(revision);
     free(deployment);
 }
-END_TEST
 
-START_TEST(a_service_deployment_is_rolled_back)
+TEST(a_service_deployment_is_rolled_back)
 {
     json_t *json = ecs_ok("UpdateService", "{\"service\":\"web\",\"taskDefinition\":\"web:2\"}");
     char *deployment = mem_string(text_at(json, "service.currentServiceDeployment"));
@@ -97,7 +96,6 @@ START_TEST(a_service_deployment_is_rolled_back)
     json_decref(json);
     free(deployment);
 }
-END_TEST
 
 static const struct {
     const char *body;
@@ -113,7 +111,7 @@ static const struct {
     {"{\"service\":\"web\",\"maxResults\":2}", 2},
 };
 
-START_TEST(service_deployments_are_listed_by_what_is_asked)
+TEST(service_deployments_are_listed_by_what_is_asked, .rows = ROWS(lists))
 {
     json_t *json;
 
@@ -123,9 +121,8 @@ START_TEST(service_deployments_are_listed_by_what_is_asked)
     ck_assert_uint_eq(count_at(json, "serviceDeployments"), lists[_i].count);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(service_deployments_come_in_pages_newest_first)
+TEST(service_deployments_come_in_pages_newest_first)
 {
     char *token = NULL, *last = NULL;
     size_t seen = 0;
@@ -152,9 +149,8 @@ START_TEST(service_deployments_come_in_pages_newest_first)
     ck_assert_ecs_refused("ListServiceDeployments", "{\"service\":\"web\",\"nextToken\":\"x\"}",
                           "InvalidParameterException", "Invalid token.");
 }
-END_TEST
 
-START_TEST(what_is_not_there_is_missing_or_refused)
+TEST(what_is_not_there_is_missing_or_refused)
 {
     json_t *json =
         ecs_ok("DescribeServiceDeployments",
@@ -174,18 +170,5 @@ START_TEST(what_is_not_there_is_missing_or_refused)
                           "{\"serviceDeploymentArn\":\"" ARN "service-deployment/default/web/x\"}",
                           "ServiceDeploymentNotFoundException", "Service deployment not found.");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("a service");
-
-    tcase_add_checked_fixture(tc, open_service, world_close);
-    tcase_add_test(tc, an_update_is_found_by_its_revision);
-    tcase_add_test(tc, a_service_deployment_is_rolled_back);
-    tcase_add_loop_test(tc, service_deployments_are_listed_by_what_is_asked, 0,
-                        sizeof lists / sizeof lists[0]);
-    tcase_add_test(tc, service_deployments_come_in_pages_newest_first);
-    tcase_add_test(tc, what_is_not_there_is_missing_or_refused);
-    return run_cases("api_rollout", tc);
-}
+SUITE(.set_up = open_service, .tear_down = world_close);

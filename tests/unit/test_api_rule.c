@@ -9,7 +9,7 @@
 #define AS_ROLE          ",'RoleArn':'" ROLE("r") "'"
 #define JOB              ",'EcsParameters':{'TaskDefinitionArn':'job'}"
 
-START_TEST(a_rule_keeps_what_it_was_given)
+TEST(a_rule_keeps_what_it_was_given)
 {
     take_steps(
         {"PutRule", "{" RULE ",'Description':'d','Tags':[{'Key':'a','Value':'1'}]" AS_ROLE "}", 200,
@@ -35,9 +35,8 @@ START_TEST(a_rule_keeps_what_it_was_given)
         {"DeleteRule", "{'Name':'r'}", 200, ""}, {"DeleteRule", "{'Name':'r'}", 200, ""},
         {"DescribeRule", "{'Name':'r'}", 400, "ResourceNotFoundException"});
 }
-END_TEST
 
-START_TEST(there_is_one_bus)
+TEST(there_is_one_bus)
 {
     take_steps({"DescribeEventBus", "{}", 200, OF("events", "event-bus/default")},
                {"DescribeEventBus", "{'Name':'own'}", 400, "only the bus default"},
@@ -48,9 +47,8 @@ START_TEST(there_is_one_bus)
                {"ListRules", "{'EventBusName':'own'}", 400, "ResourceNotFoundException"},
                {"CreateEventBus", "{'Name':'own'}", 400, "does not serve events:CreateEventBus"});
 }
-END_TEST
 
-START_TEST(what_cannot_work_is_refused_with_its_cause)
+TEST(what_cannot_work_is_refused_with_its_cause)
 {
     take_steps(
         {"PutRule", "{'Name':'r'}", 400, "EventPattern or ScheduleExpression"},
@@ -87,11 +85,10 @@ START_TEST(what_cannot_work_is_refused_with_its_cause)
     take_steps({"PutTargets", TARGETS(QUEUE), 400, "LimitExceededException"},
                {"PutTargets", "{'Rule':'r','Targets':[{'Id':'t4'," QUEUE "}]}", 200, ""});
 }
-END_TEST
 
 #define ENTRY(source, detail) "{'Source':'" source "','DetailType':'t','Detail':'" detail "'}"
 
-START_TEST(each_entry_of_put_events_has_its_own_result)
+TEST(each_entry_of_put_events_has_its_own_result)
 {
     scope(document_free) json_t *answer = answer_of(
         "PutEvents", "{'Entries':[" ENTRY("shop", " {}") "," ENTRY("shop", "[1]") "," ENTRY(
@@ -109,7 +106,6 @@ START_TEST(each_entry_of_put_events_has_its_own_result)
         {"TestEventPattern", "{'EventPattern':'{`a`:[1]}','Event':'{`a`:2}'}", 200, "false"},
         {"TestEventPattern", "{'EventPattern':'{`a`:[1]}','Event':'a'}", 400, "Event is not"});
 }
-END_TEST
 
 /* Ask for the second page of one entry. */
 static void check_second_page(const char *call, const char *members, const char *piece)
@@ -121,7 +117,7 @@ static void check_second_page(const char *call, const char *members, const char 
     take_steps({call, second, 200, piece}, {call, second, 200, "!NextToken"});
 }
 
-START_TEST(lists_go_on_behind_their_pages)
+TEST(lists_go_on_behind_their_pages)
 {
     static const char *const names[] = {"a", "r2", "r", "s"};
 
@@ -132,13 +128,12 @@ START_TEST(lists_go_on_behind_their_pages)
     check_second_page("ListTargetsByRule", "'Rule':'r',", "'Id':'y'");
     take_steps({"ListRules", "{'NextToken':'x'}", 400, "NextToken"});
 }
-END_TEST
 
 #define BASIC                                                                                      \
     "'AuthorizationType':'BASIC','AuthParameters':{'BasicAuthParameters':{'Username':'u','"        \
     "Password':'secret'}"
 
-START_TEST(a_connection_keeps_its_secrets)
+TEST(a_connection_keeps_its_secrets)
 {
     take_steps(
         {"CreateConnection",
@@ -170,9 +165,8 @@ START_TEST(a_connection_keeps_its_secrets)
         {"DeleteConnection", "{'Name':'c'}", 200, "DELETING"},
         {"DescribeConnection", "{'Name':'c'}", 400, "ResourceNotFoundException"});
 }
-END_TEST
 
-START_TEST(a_destination_needs_its_connection)
+TEST(a_destination_needs_its_connection)
 {
     scope(document_free) json_t *made = answer_of("CreateConnection", "{'Name':'c'," BASIC "}}");
 
@@ -199,7 +193,6 @@ START_TEST(a_destination_needs_its_connection)
         {"DeleteApiDestination", "{'Name':'d'}", 200, ""},
         {"DeleteApiDestination", "{'Name':'d'}", 400, "ResourceNotFoundException"});
 }
-END_TEST
 
 static const struct {
     const char *operation, *request, *key, *values;
@@ -214,7 +207,7 @@ static const struct {
      "events:source", "shop {'prefix':''} "},
 };
 
-START_TEST(conditions_see_what_a_request_reaches)
+TEST(conditions_see_what_a_request_reaches, .rows = ROWS(conditions))
 {
     const struct operation *operation = operation_named(conditions[_i].operation);
     scope(text_free) char *text = quoted(conditions[_i].request);
@@ -241,20 +234,5 @@ START_TEST(conditions_see_what_a_request_reaches)
     access_fini(&access);
     ck_assert_str_eq(buffer_text(&values), expected);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("rule");
-
-    tcase_add_checked_fixture(tc, events_world_open, events_world_close);
-    tcase_add_test(tc, a_rule_keeps_what_it_was_given);
-    tcase_add_test(tc, there_is_one_bus);
-    tcase_add_test(tc, what_cannot_work_is_refused_with_its_cause);
-    tcase_add_test(tc, each_entry_of_put_events_has_its_own_result);
-    tcase_add_test(tc, lists_go_on_behind_their_pages);
-    tcase_add_test(tc, a_connection_keeps_its_secrets);
-    tcase_add_test(tc, a_destination_needs_its_connection);
-    tcase_add_loop_test(tc, conditions_see_what_a_request_reaches, 0, ROWS(conditions));
-    return run_cases("api_rule", tc);
-}
+SUITE(.set_up = events_world_open, .tear_down = events_world_close);

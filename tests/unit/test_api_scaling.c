@@ -75,7 +75,7 @@ static int64_t desired(void)
     return count;
 }
 
-START_TEST(a_target_is_registered_described_changed_and_gone)
+TEST(a_target_is_registered_described_changed_and_gone)
 {
     json_t *json =
         scaling_ok("RegisterScalableTarget",
@@ -110,7 +110,6 @@ START_TEST(a_target_is_registered_described_changed_and_gone)
     free(asked);
     free(arn);
 }
-END_TEST
 
 /* What Terraform's aws_appautoscaling_policy writes. */
 static const char *const configurations[][2] = {
@@ -148,7 +147,7 @@ static void ck_assert_holds(json_t *shown, json_t *asked, const char *name)
     }
 }
 
-START_TEST(a_policy_reads_as_it_was_written)
+TEST(a_policy_reads_as_it_was_written, .rows = ROWS(configurations))
 {
     const char *type = configurations[_i][0], *configuration = configurations[_i][1];
     char *body = mem_format("{\"PolicyName\":\"one\"," WEB ",\"PolicyType\":\"%s\",%s}", type,
@@ -171,11 +170,10 @@ START_TEST(a_policy_reads_as_it_was_written)
     json_decref(asked);
     free(body);
 }
-END_TEST
 
 #define NIGHT "\"ScheduledActionName\":\"night\"," WEB
 
-START_TEST(a_scheduled_action_is_put_changed_listed_and_deleted)
+TEST(a_scheduled_action_is_put_changed_listed_and_deleted)
 {
     static const char all[] = "{\"ServiceNamespace\":\"ecs\"}";
     json_t *json;
@@ -217,9 +215,8 @@ START_TEST(a_scheduled_action_is_put_changed_listed_and_deleted)
     refuses("DeleteScheduledAction", "{" NIGHT "}", "ObjectNotFoundException",
             "No scheduled action found");
 }
-END_TEST
 
-START_TEST(new_bounds_hold_at_once)
+TEST(new_bounds_hold_at_once)
 {
     json_t *json;
 
@@ -237,9 +234,8 @@ START_TEST(new_bounds_hold_at_once)
                      "Setting desired count to 3.");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_policy_is_put_listed_and_deleted)
+TEST(a_policy_is_put_listed_and_deleted)
 {
     json_t *json;
 
@@ -276,7 +272,6 @@ START_TEST(a_policy_is_put_listed_and_deleted)
     refuses("DeleteScalingPolicy", "{\"PolicyName\":\"busy\"," WEB "}", "ObjectNotFoundException",
             "No scaling policy found");
 }
-END_TEST
 
 /* Put a policy that follows the requests to these; why NULL: it is taken. */
 static void follow(const char *balancer, const char *group, const char *why)
@@ -291,7 +286,7 @@ static void follow(const char *balancer, const char *group, const char *why)
     free(body);
 }
 
-START_TEST(a_policy_follows_requests_to_the_service_alone)
+TEST(a_policy_follows_requests_to_the_service_alone)
 {
     static const char none[] = "app/x/0123456789abcdef",
                       no_group[] = "targetgroup/x/0123456789abcdef";
@@ -326,9 +321,8 @@ START_TEST(a_policy_follows_requests_to_the_service_alone)
     free(group);
     free(balancer);
 }
-END_TEST
 
-START_TEST(a_target_s_tags_are_put_on_and_taken_off)
+TEST(a_target_s_tags_are_put_on_and_taken_off)
 {
     json_t *json =
         scaling_ok("RegisterScalableTarget",
@@ -354,7 +348,6 @@ START_TEST(a_target_s_tags_are_put_on_and_taken_off)
     free(asked);
     free(of);
 }
-END_TEST
 
 /* Two services with two activities each. */
 static void scale_two(void)
@@ -382,7 +375,7 @@ static const struct {
     {"DescribeScalingActivities", "ScalingActivities", 4},
 };
 
-START_TEST(listings_have_pages)
+TEST(listings_have_pages, .rows = ROWS(listings))
 {
     char *body = mem_string("{\"ServiceNamespace\":\"ecs\",\"MaxResults\":1}");
     size_t count = 0;
@@ -404,9 +397,8 @@ START_TEST(listings_have_pages)
     }
     ck_assert_uint_eq(count, listings[_i].count);
 }
-END_TEST
 
-START_TEST(with_the_service_its_scaling_goes)
+TEST(with_the_service_its_scaling_goes)
 {
     json_t *json;
 
@@ -419,7 +411,6 @@ START_TEST(with_the_service_its_scaling_goes)
     refuses("RegisterScalableTarget", "{" WEB ",\"MinCapacity\":1,\"MaxCapacity\":4}",
             "ValidationException", "ECS service doesn't exist: service/default/web");
 }
-END_TEST
 
 static const struct {
     const char *operation, *request, *why;
@@ -493,13 +484,12 @@ static const struct {
      "does not serve application-autoscaling:GetPredictiveScalingForecast"},
 };
 
-START_TEST(what_cannot_be_honoured_is_refused_by_name)
+TEST(what_cannot_be_honoured_is_refused_by_name, .rows = ROWS(refused))
 {
     refuses(refused[_i].operation, refused[_i].request, "Exception", refused[_i].why);
 }
-END_TEST
 
-START_TEST(a_daemon_has_nothing_to_scale)
+TEST(a_daemon_has_nothing_to_scale)
 {
     do_ok("CreateService", "{\"serviceName\":\"all\",\"taskDefinition\":\"web\","
                            "\"schedulingStrategy\":\"DAEMON\"}");
@@ -509,24 +499,5 @@ START_TEST(a_daemon_has_nothing_to_scale)
             "\"MaxCapacity\":2}",
             "ValidationException", "nothing to scale");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_scaling");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_test(tc, a_scheduled_action_is_put_changed_listed_and_deleted);
-    tcase_add_test(tc, a_target_is_registered_described_changed_and_gone);
-    tcase_add_test(tc, new_bounds_hold_at_once);
-    tcase_add_test(tc, a_policy_is_put_listed_and_deleted);
-    tcase_add_test(tc, a_policy_follows_requests_to_the_service_alone);
-    tcase_add_test(tc, a_target_s_tags_are_put_on_and_taken_off);
-    tcase_add_loop_test(tc, a_policy_reads_as_it_was_written, 0, ROWS(configurations));
-    tcase_add_loop_test(tc, listings_have_pages, 0, sizeof listings / sizeof *listings);
-    tcase_add_test(tc, with_the_service_its_scaling_goes);
-    tcase_add_loop_test(tc, what_cannot_be_honoured_is_refused_by_name, 0,
-                        sizeof refused / sizeof *refused);
-    tcase_add_test(tc, a_daemon_has_nothing_to_scale);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

@@ -22,7 +22,7 @@ static void open_with_role(void)
 
 /* ---- operations */
 
-START_TEST(a_schedule_keeps_what_it_was_given)
+TEST(a_schedule_keeps_what_it_was_given)
 {
     take_steps(
         {"POST /schedules/s", "{" WHOLE ",'Description':'d','ClientToken':'1'}", 200,
@@ -42,9 +42,8 @@ START_TEST(a_schedule_keeps_what_it_was_given)
         {"DELETE /schedules/s", "", 404, "ResourceNotFoundException"},
         {"PUT /schedules/s", "{" WHOLE "}", 404, "does not exist"});
 }
-END_TEST
 
-START_TEST(a_group_has_tags_and_takes_its_schedules_along)
+TEST(a_group_has_tags_and_takes_its_schedules_along)
 {
     take_steps({"POST /schedules/s", "{" WHOLE ",'GroupName':'g'}", 404, "Schedule group g"},
                {"POST /schedule-groups/g", "{'ClientToken':'1','Tags':[{'Key':'a','Value':'1'}]}",
@@ -64,9 +63,8 @@ START_TEST(a_group_has_tags_and_takes_its_schedules_along)
                {"GET /schedules/s?groupName=g", "", 404, ""}, {"GET /schedules/s", "", 200, ""},
                {"DELETE /schedule-groups/default", "", 400, "cannot be deleted"});
 }
-END_TEST
 
-START_TEST(lists_go_on_behind_their_pages)
+TEST(lists_go_on_behind_their_pages)
 {
     static const struct {
         const char *path, *piece;
@@ -85,11 +83,10 @@ START_TEST(lists_go_on_behind_their_pages)
                    {second, "", 200, "!NextToken"});
     }
 }
-END_TEST
 
 #define TARGET_IS(members) "{" DAILY "," EXACT ",'Target':{" members "}}"
 
-START_TEST(what_cannot_work_is_refused_with_its_cause)
+TEST(what_cannot_work_is_refused_with_its_cause)
 {
     static const char call[] = "POST /schedules/s";
 
@@ -112,7 +109,6 @@ START_TEST(what_cannot_work_is_refused_with_its_cause)
         {call, TARGET_IS("'Arn':'" OF("events", "event-bus/default") "'," AS_ROLE), 400,
          "EventBridgeParameters"});
 }
-END_TEST
 
 /* ---- runs */
 
@@ -154,24 +150,22 @@ static const struct {
     {"'ScheduleExpression':'rate(1 minute)','State':'DISABLED'", ""},
 };
 
-START_TEST(a_schedule_runs_at_its_times)
+TEST(a_schedule_runs_at_its_times, .rows = ROWS(calendars))
 {
     done("POST /schedules/s", "{%s," EXACT "," TO_QUEUE "}", calendars[_i].members);
     run_on(3);
     ck_assert_drains("q", calendars[_i].runs);
 }
-END_TEST
 
-START_TEST(nothing_runs_before_its_time)
+TEST(nothing_runs_before_its_time)
 {
     done("POST /schedules/s", "{'ScheduleExpression':'cron(15 * * * ? *)'," EXACT "," TO_QUEUE "}");
     world.time_ms = leader_work() - 1;
     ck_assert_uint_eq(leader_work(), world.time_ms + 1);
     ck_assert_counted(last_invocation, 0);
 }
-END_TEST
 
-START_TEST(after_an_outage_only_the_last_run_is_made_up_for)
+TEST(after_an_outage_only_the_last_run_is_made_up_for, .rows = 2)
 {
     done("POST /schedules/s",
          "{'ScheduleExpression':'cron(0/10 * * * ? *)'," EXACT "," TO_QUEUE "}");
@@ -182,9 +176,8 @@ START_TEST(after_an_outage_only_the_last_run_is_made_up_for)
     run_on(1);
     ck_assert_drains("q", "2023-11-17T03:20:00Z 2023-11-17T03:30:00Z ");
 }
-END_TEST
 
-START_TEST(a_change_of_the_target_neither_loses_a_run_nor_repeats_one)
+TEST(a_change_of_the_target_neither_loses_a_run_nor_repeats_one)
 {
     static const char once[] = "'ScheduleExpression':'at(2023-11-15T00:00:00)'," EXACT "," TO_QUEUE;
 
@@ -197,9 +190,8 @@ START_TEST(a_change_of_the_target_neither_loses_a_run_nor_repeats_one)
     run_on(1);
     ck_assert_drains("q", "2023-11-15T00:00:00Z ");
 }
-END_TEST
 
-START_TEST(a_window_spreads_runs_and_loses_none)
+TEST(a_window_spreads_runs_and_loses_none, .rows = 2)
 {
     uint64_t at_ms = 1700000100000, latest_ms = 0; /* The next whole five minutes. */
 
@@ -217,9 +209,8 @@ START_TEST(a_window_spreads_runs_and_loses_none)
     ck_assert_uint_gt(latest_ms, MINUTE_MS);
     ck_assert_uint_lt(latest_ms, (_i == 0 ? 2 : 5) * MINUTE_MS);
 }
-END_TEST
 
-START_TEST(a_schedule_that_deletes_itself_still_runs_its_task)
+TEST(a_schedule_that_deletes_itself_still_runs_its_task)
 {
     const Ecs__RunTaskRequest *request;
 
@@ -242,9 +233,8 @@ START_TEST(a_schedule_that_deletes_itself_still_runs_its_task)
     ck_assert_str_eq(request->overrides->container_overrides[0]->command[0], "2");
     ck_assert_str_eq(request->tags[0]->value, "1");
 }
-END_TEST
 
-START_TEST(a_schedule_may_put_an_event_on_the_bus)
+TEST(a_schedule_may_put_an_event_on_the_bus)
 {
     done("PutRule", "{'Name':'r','EventPattern':'{`source`:[`clock`],`detail-type`:[`tick`]}'}");
     done("PutTargets",
@@ -258,9 +248,8 @@ START_TEST(a_schedule_may_put_an_event_on_the_bus)
     leader_work();
     ck_assert_drains("q", "{'a':1} ");
 }
-END_TEST
 
-START_TEST(a_run_that_its_role_does_not_allow_is_a_dead_letter)
+TEST(a_run_that_its_role_does_not_allow_is_a_dead_letter)
 {
     scope(document_free) json_t *letters = NULL;
 
@@ -275,7 +264,6 @@ START_TEST(a_run_that_its_role_does_not_allow_is_a_dead_letter)
     ck_assert(
         strstr(text_at(letters, "0.MessageAttributes.ERROR_MESSAGE.StringValue"), "sns:Publish"));
 }
-END_TEST
 
 #define TO_TASKS                                                                                   \
     "'Arn':'" OF("ecs", "cluster/default") "','EcsParameters':{'TaskDefinitionArn':'j'}"
@@ -283,7 +271,7 @@ END_TEST
 #define FAILING(role) TARGET_IS(TO_TASKS "," DEAD_LETTER ",'RoleArn':'" ROLE(role) "'")
 
 /* Neither role may run the task, and only the first may send dead letters. */
-START_TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
+TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
 {
     struct leader_plans plans;
 
@@ -303,9 +291,8 @@ START_TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
     ck_assert_drains("q", "");
     ck_assert_counted(given_up, 1);
 }
-END_TEST
 
-START_TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
+TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
 {
     static const char rule[] = "{'Name':'r','ScheduleExpression':'rate(2 hours)'}";
     scope(document_free) json_t *messages = NULL, *event = NULL;
@@ -329,26 +316,5 @@ START_TEST(a_rule_counts_its_rate_from_when_it_was_enabled)
     ck_assert_uint_eq(leader_work(), 1700100000000);
     ck_assert_drains("q", "");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("schedule");
-
-    tcase_add_checked_fixture(tc, open_with_role, events_world_close);
-    tcase_add_test(tc, a_schedule_keeps_what_it_was_given);
-    tcase_add_test(tc, a_group_has_tags_and_takes_its_schedules_along);
-    tcase_add_test(tc, lists_go_on_behind_their_pages);
-    tcase_add_test(tc, what_cannot_work_is_refused_with_its_cause);
-    tcase_add_loop_test(tc, a_schedule_runs_at_its_times, 0, ROWS(calendars));
-    tcase_add_test(tc, nothing_runs_before_its_time);
-    tcase_add_loop_test(tc, after_an_outage_only_the_last_run_is_made_up_for, 0, 2);
-    tcase_add_test(tc, a_change_of_the_target_neither_loses_a_run_nor_repeats_one);
-    tcase_add_loop_test(tc, a_window_spreads_runs_and_loses_none, 0, 2);
-    tcase_add_test(tc, a_schedule_that_deletes_itself_still_runs_its_task);
-    tcase_add_test(tc, a_schedule_may_put_an_event_on_the_bus);
-    tcase_add_test(tc, a_run_that_its_role_does_not_allow_is_a_dead_letter);
-    tcase_add_test(tc, a_changed_target_does_not_get_the_former_s_right_to_dead_letters);
-    tcase_add_test(tc, a_rule_counts_its_rate_from_when_it_was_enabled);
-    return run_cases("api_schedule", tc);
-}
+SUITE(.set_up = open_with_role, .tear_down = events_world_close);

@@ -30,7 +30,7 @@ static void do_secrets(const char *operation, const char *body)
     json_decref(secrets_ok(operation, body));
 }
 
-START_TEST(a_secret_is_put_and_read_again)
+TEST(a_secret_is_put_and_read_again)
 {
     json_t *made = secrets_ok("CreateSecret", "{\"Name\":\"prod/db\",\"SecretString\":\"a b\","
                                               "\"Tags\":[{\"Key\":\"team\",\"Value\":\"x\"}]}");
@@ -55,9 +55,8 @@ START_TEST(a_secret_is_put_and_read_again)
     json_decref(read);
     json_decref(made);
 }
-END_TEST
 
-START_TEST(bytes_travel_as_base64)
+TEST(bytes_travel_as_base64)
 {
     json_t *read;
 
@@ -68,9 +67,8 @@ START_TEST(bytes_travel_as_base64)
     ck_assert_ptr_null(at(read, "SecretString"));
     json_decref(read);
 }
-END_TEST
 
-START_TEST(several_are_read_at_once)
+TEST(several_are_read_at_once)
 {
     json_t *read;
 
@@ -85,9 +83,8 @@ START_TEST(several_are_read_at_once)
     ck_assert_str_eq(text_at(read, "Errors.0.ErrorCode"), "ResourceNotFoundException");
     json_decref(read);
 }
-END_TEST
 
-START_TEST(those_that_a_filter_finds_are_read_in_pages)
+TEST(those_that_a_filter_finds_are_read_in_pages)
 {
     static const char *const names[] = {"p/c", "p/a", "x", "p/b", "p/gone"};
     json_t *read;
@@ -114,9 +111,8 @@ START_TEST(those_that_a_filter_finds_are_read_in_pages)
     json_decref(read);
     free(body);
 }
-END_TEST
 
-START_TEST(secrets_are_listed_by_name_in_pages)
+TEST(secrets_are_listed_by_name_in_pages)
 {
     json_t *first, *second;
     char *body;
@@ -138,7 +134,6 @@ START_TEST(secrets_are_listed_by_name_in_pages)
     json_decref(second);
     free(body);
 }
-END_TEST
 
 static const struct {
     const char *body, *names; /* One letter each. */
@@ -152,7 +147,7 @@ static const struct {
     {"{\"SortBy\":\"name\",\"SortOrder\":\"asc\"}", "abc"},
 };
 
-START_TEST(listings_are_filtered)
+TEST(listings_are_filtered)
 {
     json_t *list;
 
@@ -173,9 +168,8 @@ START_TEST(listings_are_filtered)
         json_decref(list);
     }
 }
-END_TEST
 
-START_TEST(versions_are_listed_those_without_a_stage_if_asked)
+TEST(versions_are_listed_those_without_a_stage_if_asked)
 {
     json_t *list;
 
@@ -192,10 +186,9 @@ START_TEST(versions_are_listed_those_without_a_stage_if_asked)
     ck_assert_str_ne(text_at(list, "NextToken"), "(absent)");
     json_decref(list);
 }
-END_TEST
 
 /* What Terraform asks after each change: there is no policy, and none to delete. */
-START_TEST(a_secret_has_no_policy)
+TEST(a_secret_has_no_policy)
 {
     json_t *answer;
 
@@ -206,14 +199,13 @@ START_TEST(a_secret_has_no_policy)
     ck_assert_ptr_null(at(answer, "ResourcePolicy"));
     json_decref(answer);
 }
-END_TEST
 
 static bool has_any(const char *text, const char *of)
 {
     return text[strcspn(text, of)];
 }
 
-START_TEST(a_random_password_has_what_is_asked_for)
+TEST(a_random_password_has_what_is_asked_for)
 {
     char before[64] = "";
 
@@ -236,7 +228,6 @@ START_TEST(a_random_password_has_what_is_asked_for)
         json_decref(answer);
     }
 }
-END_TEST
 
 static const struct {
     const char *operation, *body, *type, *piece;
@@ -278,7 +269,7 @@ static const struct {
      "Cais does not serve secretsmanager:RotateSecret."},
 };
 
-START_TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
+TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
 {
     do_secrets("CreateSecret", "{\"Name\":\"empty\"}");
     for (size_t row = 0; row < sizeof refusals / sizeof *refusals; row++) {
@@ -289,9 +280,8 @@ START_TEST(what_is_refused_is_told_in_its_own_words_and_never_with_a_value)
         free(reply.body);
     }
 }
-END_TEST
 
-START_TEST(tags_are_put_on_and_taken_off)
+TEST(tags_are_put_on_and_taken_off)
 {
     json_t *json;
 
@@ -304,10 +294,9 @@ START_TEST(tags_are_put_on_and_taken_off)
     ck_assert_str_eq(text_at(json, "Tags.0.Key"), "b");
     json_decref(json);
 }
-END_TEST
 
 /* Both services have a TagResource. */
-START_TEST(a_target_is_of_one_service)
+TEST(a_target_is_of_one_service)
 {
     struct reply reply = ecs("secretsmanager.GetSecretValue", "{\"SecretId\":\"x\"}");
 
@@ -317,24 +306,5 @@ START_TEST(a_target_is_of_one_service)
     do_secrets("TagResource", "{\"SecretId\":\"db\",\"Tags\":[{\"Key\":\"a\",\"Value\":\"1\"}]}");
     do_secrets("UntagResource", "{\"SecretId\":\"db\",\"TagKeys\":[\"a\"]}");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("secrets");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_secret_is_put_and_read_again);
-    tcase_add_test(tc, several_are_read_at_once);
-    tcase_add_test(tc, bytes_travel_as_base64);
-    tcase_add_test(tc, those_that_a_filter_finds_are_read_in_pages);
-    tcase_add_test(tc, secrets_are_listed_by_name_in_pages);
-    tcase_add_test(tc, listings_are_filtered);
-    tcase_add_test(tc, versions_are_listed_those_without_a_stage_if_asked);
-    tcase_add_test(tc, a_secret_has_no_policy);
-    tcase_add_test(tc, a_random_password_has_what_is_asked_for);
-    tcase_add_test(tc, what_is_refused_is_told_in_its_own_words_and_never_with_a_value);
-    tcase_add_test(tc, tags_are_put_on_and_taken_off);
-    tcase_add_test(tc, a_target_is_of_one_service);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

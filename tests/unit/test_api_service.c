@@ -9,7 +9,7 @@ static void create_web(void)
 }
 
 /* What the waiter services-stable looks at, and the rest of a service. */
-START_TEST(a_new_service_has_one_deployment_in_progress)
+TEST(a_new_service_has_one_deployment_in_progress)
 {
     json_t *json;
     char *reason;
@@ -48,9 +48,8 @@ START_TEST(a_new_service_has_one_deployment_in_progress)
     ck_assert_str_eq(text_at(json, "services.0.tags.0.value"), "v");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_service_becomes_stable_and_tells_of_it)
+TEST(a_service_becomes_stable_and_tells_of_it)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json;
@@ -80,9 +79,8 @@ START_TEST(a_service_becomes_stable_and_tells_of_it)
     ck_assert_int_eq(strncmp(text_at(json, "tasks.0.startedBy"), "ecs-svc/", 8), 0);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_new_revision_is_primary_and_the_old_one_stays_until_drained)
+TEST(a_new_revision_is_primary_and_the_old_one_stays_until_drained)
 {
     char ids[WORLD_WORKERS][33];
     json_t *json;
@@ -106,9 +104,8 @@ START_TEST(a_new_revision_is_primary_and_the_old_one_stays_until_drained)
     ck_assert_uint_eq(count_at(json, "service.deployments"), 2);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_deleted_service_is_described_but_not_listed)
+TEST(a_deleted_service_is_described_but_not_listed)
 {
     json_t *json;
 
@@ -132,9 +129,8 @@ START_TEST(a_deleted_service_is_described_but_not_listed)
     ck_assert_ecs_refused("DeleteService", "{\"service\":\"web\"}", "ServiceNotFoundException",
                           "Service was not ACTIVE.");
 }
-END_TEST
 
-START_TEST(a_service_that_is_not_there_is_missing_under_its_short_name)
+TEST(a_service_that_is_not_there_is_missing_under_its_short_name)
 {
     json_t *json = ecs_ok("DescribeServices", "{\"services\":[\"web\"]}");
 
@@ -143,9 +139,8 @@ START_TEST(a_service_that_is_not_there_is_missing_under_its_short_name)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "MISSING");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(services_are_listed_ten_a_page)
+TEST(services_are_listed_ten_a_page)
 {
     json_t *json, *next;
 
@@ -168,18 +163,5 @@ START_TEST(services_are_listed_ten_a_page)
     ck_assert_uint_eq(count_at(json, "serviceArns"), 0);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("three workers");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_new_service_has_one_deployment_in_progress);
-    tcase_add_test(tc, a_service_becomes_stable_and_tells_of_it);
-    tcase_add_test(tc, a_new_revision_is_primary_and_the_old_one_stays_until_drained);
-    tcase_add_test(tc, a_deleted_service_is_described_but_not_listed);
-    tcase_add_test(tc, a_service_that_is_not_there_is_missing_under_its_short_name);
-    tcase_add_test(tc, services_are_listed_ten_a_page);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -63,7 +63,7 @@ static const struct {
     {STATE__SHIFT_STAGE__SHIFT_CLEAN_UP, "CLEAN_UP"},
 };
 
-START_TEST(each_stage_has_ecs_s_name)
+TEST(each_stage_has_ecs_s_name, .rows = ROWS(stages))
 {
     json_t *json;
 
@@ -72,9 +72,8 @@ START_TEST(each_stage_has_ecs_s_name)
     ck_assert_str_eq(text_at(json, "serviceDeployments.0.lifecycleStage"), stages[_i].name);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(weights_are_percentages_and_pauses_have_an_id)
+TEST(weights_are_percentages_and_pauses_have_an_id)
 {
     json_t *json, *weight;
     char *id;
@@ -99,14 +98,5 @@ START_TEST(weights_are_percentages_and_pauses_have_an_id)
     json_decref(json);
     free(id);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_shift");
-
-    tcase_add_checked_fixture(tc, furnish, world_close);
-    tcase_add_loop_test(tc, each_stage_has_ecs_s_name, 0, (int)(sizeof stages / sizeof *stages));
-    tcase_add_test(tc, weights_are_percentages_and_pauses_have_an_id);
-    return run_cases("api_shift", tc);
-}
+SUITE(.set_up = furnish, .tear_down = world_close);

@@ -28,7 +28,7 @@ static const char *suite_header(const void *context, const char *name, size_t in
     return NULL;
 }
 
-START_TEST(signatures_are_those_of_aws)
+TEST(signatures_are_those_of_aws, .in = "signature", .rows = ROWS(suite))
 {
     const struct suite_request *row = &suite[_i];
     const struct http_request request = {.method = row->method,
@@ -49,9 +49,8 @@ START_TEST(signatures_are_those_of_aws)
     ck_assert_str_eq(signature, row->signature);
     free(authorization);
 }
-END_TEST
 
-START_TEST(a_name_is_covered_whole)
+TEST(a_name_is_covered_whole, .in = "signature")
 {
     const struct sigv4 parts = {.signed_headers = {"host;x-amz-target", 17}};
 
@@ -61,7 +60,6 @@ START_TEST(a_name_is_covered_whole)
     ck_assert(!signature_covers(&parts, "target"));
     ck_assert(!signature_covers(&(struct sigv4){0}, "host"));
 }
-END_TEST
 
 /* ---- who is let in */
 
@@ -154,7 +152,7 @@ static void open_guarded(void)
     add_key(READER, true);
 }
 
-START_TEST(who_signs_with_a_key_may_do_what_it_may)
+TEST(who_signs_with_a_key_may_do_what_it_may, .rows = ROWS(attempts))
 {
     const struct attempt *attempt = &attempts[_i];
     struct reply reply = try(attempt);
@@ -165,7 +163,6 @@ START_TEST(who_signs_with_a_key_may_do_what_it_may)
         ck_assert_msg(reply.status == 200, "%d %s", reply.status, reply.body);
     free(reply.body);
 }
-END_TEST
 
 /* ---- links */
 
@@ -222,16 +219,15 @@ static const struct link_attempt links[] = {
     {0, "", SECRET, "", "X-Amz-Expires must be"},
 };
 
-START_TEST(a_link_counts_until_it_expires)
+TEST(a_link_counts_until_it_expires, .rows = ROWS(links))
 {
     struct reply reply = follow(&links[_i]);
 
     ck_assert_msg(strstr(reply.body, links[_i].piece) != NULL, "%d %s", reply.status, reply.body);
     free(reply.body);
 }
-END_TEST
 
-START_TEST(a_wrong_date_is_named)
+TEST(a_wrong_date_is_named)
 {
     struct reply reply =
         ask("POST / HTTP/1.1\r\n" JSON_TYPE TARGET(
@@ -243,18 +239,6 @@ START_TEST(a_wrong_date_is_named)
     ck_assert_refused(&reply, 400, "InvalidSignatureException", "must be a time such as");
     free(reply.body);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *signing = tcase_create("signature");
-    TCase *callers = tcase_create("callers");
-
-    tcase_add_loop_test(signing, signatures_are_those_of_aws, 0, ROWS(suite));
-    tcase_add_test(signing, a_name_is_covered_whole);
-    tcase_add_checked_fixture(callers, open_guarded, world_close);
-    tcase_add_loop_test(callers, who_signs_with_a_key_may_do_what_it_may, 0, ROWS(attempts));
-    tcase_add_loop_test(callers, a_link_counts_until_it_expires, 0, ROWS(links));
-    tcase_add_test(callers, a_wrong_date_is_named);
-    return run_cases("api", signing, callers);
-}
+SUITE(.set_up = open_guarded, .tear_down = world_close);
+CASE("signature");

@@ -17,7 +17,7 @@ static void check_part(struct bytes part, const char *text)
     ck_assert_mem_eq(part.base, text, part.len);
 }
 
-START_TEST(a_header_of_the_sdk_comes_apart)
+TEST(a_header_of_the_sdk_comes_apart)
 {
     char why[SIGV4_WHY_CHARS];
     struct sigv4 parts;
@@ -30,9 +30,8 @@ START_TEST(a_header_of_the_sdk_comes_apart)
     check_part(parts.signed_headers, "content-type;host;x-amz-date;x-amz-target");
     check_part(parts.signature, HEX);
 }
-END_TEST
 
-START_TEST(no_header_is_told_apart_from_a_bad_one)
+TEST(no_header_is_told_apart_from_a_bad_one)
 {
     char why[SIGV4_WHY_CHARS];
     struct sigv4 parts;
@@ -40,7 +39,6 @@ START_TEST(no_header_is_told_apart_from_a_bad_one)
     ck_assert_int_eq(sigv4_parse(NULL, "20260801T000000Z", &parts, why), SIGV4_MISSING);
     ck_assert_int_eq(sigv4_parse("", "20260801T000000Z", &parts, why), SIGV4_INCOMPLETE);
 }
-END_TEST
 
 /* What is wrong with each, and a piece of what the user is told. */
 static const struct {
@@ -65,23 +63,11 @@ static const struct {
      "64 hexadecimal digits"},
 };
 
-START_TEST(what_is_not_whole_is_refused_with_the_reason)
+TEST(what_is_not_whole_is_refused_with_the_reason, .rows = ROWS(bad))
 {
     char why[SIGV4_WHY_CHARS] = "";
     struct sigv4 parts;
 
     ck_assert_int_eq(sigv4_parse(bad[_i].header, bad[_i].date, &parts, why), SIGV4_INCOMPLETE);
     ck_assert_msg(strstr(why, bad[_i].why) != NULL, "'%s' lacks '%s'", why, bad[_i].why);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("sigv4");
-
-    tcase_add_test(tc, a_header_of_the_sdk_comes_apart);
-    tcase_add_test(tc, no_header_is_told_apart_from_a_bad_one);
-    tcase_add_loop_test(tc, what_is_not_whole_is_refused_with_the_reason, 0,
-                        (int)(sizeof bad / sizeof bad[0]));
-    return run_cases("api_sigv4", tc);
 }

@@ -53,11 +53,10 @@ static const struct step principal[] = {
      "InvalidInput", NULL, "is the ARN of a user, group or role"},
 };
 
-START_TEST(a_users_policies_and_those_of_groups_decide)
+TEST(a_users_policies_and_those_of_groups_decide)
 {
     take_steps(principal);
 }
-END_TEST
 
 #define CUSTOM "'PolicyInputList':['" READS "']"
 
@@ -83,11 +82,10 @@ static const struct step custom[] = {
      "not like ecs:RunTask"},
 };
 
-START_TEST(documents_are_tried_before_they_are_stored)
+TEST(documents_are_tried_before_they_are_stored)
 {
     take_steps(custom);
 }
-END_TEST
 
 static void open_simulated(void)
 {
@@ -95,12 +93,4 @@ static void open_simulated(void)
     take_steps(begin);
 }
 
-int main(void)
-{
-    TCase *tc = tcase_create("simulations");
-
-    tcase_add_checked_fixture(tc, open_simulated, world_close);
-    tcase_add_test(tc, a_users_policies_and_those_of_groups_decide);
-    tcase_add_test(tc, documents_are_tried_before_they_are_stored);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_simulated, .tear_down = world_close);

@@ -17,7 +17,7 @@ static void tear_down(void)
     world_close();
 }
 
-START_TEST(a_task_is_started_on_each_instance_named)
+TEST(a_task_is_started_on_each_instance_named)
 {
     json_t *json =
         ecs_ok("StartTask", "{\"taskDefinition\":\"job\",\"containerInstances\":[\"" WORKERS
@@ -44,9 +44,8 @@ START_TEST(a_task_is_started_on_each_instance_named)
                      WORKER_CPU - 3000);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(what_was_not_started_is_a_failure_with_its_reason)
+TEST(what_was_not_started_is_a_failure_with_its_reason)
 {
     json_t *json;
 
@@ -64,9 +63,8 @@ START_TEST(what_was_not_started_is_a_failure_with_its_reason)
     ck_assert_str_eq(text_at(json, "failures.2.reason"), "AGENT");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_worker_that_does_not_know_firelens_gets_no_task_with_it)
+TEST(a_worker_that_does_not_know_firelens_gets_no_task_with_it)
 {
     json_t *json;
 
@@ -79,9 +77,8 @@ START_TEST(a_worker_that_does_not_know_firelens_gets_no_task_with_it)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "ATTRIBUTE");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_worker_without_the_file_system_gets_no_task_with_it)
+TEST(a_worker_without_the_file_system_gets_no_task_with_it)
 {
     json_t *json;
 
@@ -95,7 +92,6 @@ START_TEST(a_worker_without_the_file_system_gets_no_task_with_it)
     ck_assert_str_eq(text_at(json, "failures.0.reason"), "ATTRIBUTE");
     json_decref(json);
 }
-END_TEST
 
 static const struct {
     const char *body;
@@ -114,22 +110,9 @@ static const struct {
      "ClusterNotFoundException", "Cluster not found."},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused("StartTask", refused[_i].body, refused[_i].type, refused[_i].piece);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("StartTask");
-
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, a_task_is_started_on_each_instance_named);
-    tcase_add_test(tcase, what_was_not_started_is_a_failure_with_its_reason);
-    tcase_add_test(tcase, a_worker_that_does_not_know_firelens_gets_no_task_with_it);
-    tcase_add_test(tcase, a_worker_without_the_file_system_gets_no_task_with_it);
-    tcase_add_loop_test(tcase, what_makes_no_sense_is_refused, 0,
-                        (int)(sizeof refused / sizeof refused[0]));
-    return run_cases("api_start_task", tcase);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -30,7 +30,7 @@ static size_t tags_of(const char *arn)
     return count;
 }
 
-START_TEST(everything_has_tags)
+TEST(everything_has_tags, .rows = 5)
 {
     char *arn = arn_of(_i);
     size_t before;
@@ -58,7 +58,6 @@ START_TEST(everything_has_tags)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
 static const struct {
     const char *action, *body, *type, *text;
@@ -78,14 +77,13 @@ static const struct {
      "The tag cais:stop-first is oldest, newest, fullest or balanced."},
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(refusals))
 {
     ck_assert_ecs_refused(refusals[_i].action, refusals[_i].body, refusals[_i].type,
                           refusals[_i].text);
 }
-END_TEST
 
-START_TEST(a_service_s_own_tags_are_checked_when_they_change_too)
+TEST(a_service_s_own_tags_are_checked_when_they_change_too)
 {
     do_ok("CreateService",
           "{\"serviceName\":\"web\",\"taskDefinition\":\"web\",\"desiredCount\":0}");
@@ -96,7 +94,6 @@ START_TEST(a_service_s_own_tags_are_checked_when_they_change_too)
                           "The tag cais:stop-first is oldest, newest, fullest or balanced.");
     ck_assert_uint_eq(tags_of(ARN "service/default/web"), 0);
 }
-END_TEST
 
 /* ---- of new tasks: web:1 has the tag team=quay */
 
@@ -129,7 +126,7 @@ static const struct {
     {ASKED ",\"enableECSManagedTags\":true", "a=1;aws:ecs:clusterName=default;"},
 };
 
-START_TEST(a_standalone_task_gets_the_tags_that_were_asked_for)
+TEST(a_standalone_task_gets_the_tags_that_were_asked_for, .rows = ROWS(standalone))
 {
     static const char *const actions[] = {"RunTask", "StartTask"};
 
@@ -142,7 +139,6 @@ START_TEST(a_standalone_task_gets_the_tags_that_were_asked_for)
         json_decref(json);
     }
 }
-END_TEST
 
 static const struct {
     const char *members, *tags;
@@ -154,7 +150,7 @@ static const struct {
      "a=1;aws:ecs:clusterName=default;aws:ecs:serviceName=web;"},
 };
 
-START_TEST(a_service_s_tasks_get_the_tags_that_it_says_now)
+TEST(a_service_s_tasks_get_the_tags_that_it_says_now, .rows = ROWS(of_services))
 {
     char ids[WORLD_WORKERS][33];
 
@@ -164,9 +160,8 @@ START_TEST(a_service_s_tasks_get_the_tags_that_it_says_now)
     place_service(1, 1, ids);
     ck_assert_tags(ids[0], of_services[_i].tags);
 }
-END_TEST
 
-START_TEST(ecs_s_own_tags_are_not_for_users_and_do_not_count)
+TEST(ecs_s_own_tags_are_not_for_users_and_do_not_count)
 {
     struct buffer tags = {0};
     json_t *json;
@@ -190,9 +185,8 @@ START_TEST(ecs_s_own_tags_are_not_for_users_and_do_not_count)
     buffer_fini(&tags);
     free(arn);
 }
-END_TEST
 
-START_TEST(propagated_tags_count)
+TEST(propagated_tags_count)
 {
     struct buffer body = {0};
 
@@ -205,21 +199,5 @@ START_TEST(propagated_tags_count)
                           "Tags can have at most 50 items, with those of the task definition.");
     buffer_fini(&body);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("tags");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_loop_test(tc, everything_has_tags, 0, 5);
-    tcase_add_loop_test(tc, what_makes_no_sense_is_refused, 0, sizeof refusals / sizeof *refusals);
-    tcase_add_test(tc, a_service_s_own_tags_are_checked_when_they_change_too);
-    tcase_add_loop_test(tc, a_standalone_task_gets_the_tags_that_were_asked_for, 0,
-                        sizeof standalone / sizeof *standalone);
-    tcase_add_loop_test(tc, a_service_s_tasks_get_the_tags_that_it_says_now, 0,
-                        sizeof of_services / sizeof *of_services);
-    tcase_add_test(tc, ecs_s_own_tags_are_not_for_users_and_do_not_count);
-    tcase_add_test(tc, propagated_tags_count);
-    return run_cases("api_tag", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -34,7 +34,7 @@ static const struct {
      "UnknownOperation"},
 };
 
-START_TEST(a_task_is_told_what_an_api_answers_and_no_more)
+TEST(a_task_is_told_what_an_api_answers_and_no_more, .rows = ROWS(cases))
 {
     int fd = taken();
     struct reply reply;
@@ -49,9 +49,8 @@ START_TEST(a_task_is_told_what_an_api_answers_and_no_more)
     ck_assert_int_eq(world.submitted, 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(what_stands_when_the_api_closes_is_closed)
+TEST(what_stands_when_the_api_closes_is_closed)
 {
     int idle = taken(), silent = taken();
     char byte;
@@ -65,9 +64,8 @@ START_TEST(what_stands_when_the_api_closes_is_closed)
     close(idle);
     close(silent);
 }
-END_TEST
 
-START_TEST(all_places_are_all)
+TEST(all_places_are_all)
 {
     const rlim_t most = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024; /* Both ends are ours. */
     struct rlimit files = {most, most};
@@ -85,15 +83,5 @@ START_TEST(all_places_are_all)
     for (size_t i = 0; i < LIMIT_API_CONNECTIONS; i++)
         close(fds[i]);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_taken");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_loop_test(tc, a_task_is_told_what_an_api_answers_and_no_more, 0, ROWS(cases));
-    tcase_add_test(tc, what_stands_when_the_api_closes_is_closed);
-    tcase_add_test(tc, all_places_are_all);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

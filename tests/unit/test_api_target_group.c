@@ -15,7 +15,7 @@ static void ck_assert_text(json_t *json, const char *path, const char *expected)
                   text_at(json, path), expected);
 }
 
-START_TEST(a_group_has_defaults_by_its_protocol)
+TEST(a_group_has_defaults_by_its_protocol)
 {
     json_t *json = balancing_ok("CreateTargetGroup", "{'Name':'web','Protocol':'HTTP','Port':80}");
 
@@ -38,9 +38,8 @@ START_TEST(a_group_has_defaults_by_its_protocol)
     ck_assert_int_eq(number_at(json, "TargetGroups.0.HealthCheckTimeoutSeconds"), 10);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(grpc_has_checks_of_its_own)
+TEST(grpc_has_checks_of_its_own)
 {
     json_t *json = balancing_ok("CreateTargetGroup", "{'Name':'rpc','Protocol':'HTTP','Port':80,"
                                                      "'ProtocolVersion':'GRPC'}");
@@ -55,9 +54,8 @@ START_TEST(grpc_has_checks_of_its_own)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
-START_TEST(a_group_is_made_changed_and_deleted)
+TEST(a_group_is_made_changed_and_deleted)
 {
     char *arn = make_group("web", ""), *again = make_group("web", "");
     json_t *json;
@@ -88,7 +86,6 @@ START_TEST(a_group_is_made_changed_and_deleted)
     free(arn);
     free(again);
 }
-END_TEST
 
 static const struct {
     const char *more, *piece;
@@ -125,14 +122,13 @@ static const struct {
     {"'Protocol':'TCP','Port':80,'HealthCheckPath':'/'", "HealthCheckPath and Matcher"},
 };
 
-START_TEST(what_does_not_fit_is_refused_by_name)
+TEST(what_does_not_fit_is_refused_by_name, .rows = ROWS(wrong))
 {
     ck_assert_refuses("CreateTargetGroup", "ValidationException", wrong[_i].piece,
                       "{'Name':'web',%s}", wrong[_i].more);
 }
-END_TEST
 
-START_TEST(a_group_has_its_attributes)
+TEST(a_group_has_its_attributes)
 {
     char *arn = make_group("web", "");
     json_t *json =
@@ -150,7 +146,6 @@ START_TEST(a_group_has_its_attributes)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
 /* What one target of the group is: "state reason". Gives. */
 static char *state_of(const char *group, const char *target)
@@ -174,7 +169,7 @@ static void ck_assert_state(const char *group, const char *target, const char *e
     free(found);
 }
 
-START_TEST(targets_are_registered_and_drain)
+TEST(targets_are_registered_and_drain)
 {
     static const char target[] = "{'Id':'10.1.2.3'}", other[] = "{'Id':'10.1.2.3','Port':81}";
     char *group = make_group("web", ",'TargetType':'ip'"), *balancer = make_balancer("web", "");
@@ -199,9 +194,8 @@ START_TEST(targets_are_registered_and_drain)
     free(group);
     free(balancer);
 }
-END_TEST
 
-START_TEST(a_target_is_a_worker_or_an_address)
+TEST(a_target_is_a_worker_or_an_address)
 {
     char *instances = make_group("a", ""), *addresses = make_group("b", ",'TargetType':'ip'");
     json_t *json;
@@ -234,9 +228,8 @@ START_TEST(a_target_is_a_worker_or_an_address)
     free(instances);
     free(addresses);
 }
-END_TEST
 
-START_TEST(tasks_of_a_service_are_targets)
+TEST(tasks_of_a_service_are_targets)
 {
     char *group = make_group("web", ""), *balancer = make_balancer("web", "");
     char ids[WORLD_WORKERS][33], arn[100];
@@ -263,9 +256,8 @@ START_TEST(tasks_of_a_service_are_targets)
     free(group);
     free(balancer);
 }
-END_TEST
 
-START_TEST(a_group_in_use_stays)
+TEST(a_group_in_use_stays)
 {
     char *group = make_group("web", ""), *balancer = make_balancer("web", "");
     char *other = make_balancer("other", ""), *listener = make_listener(balancer, 80, group);
@@ -292,21 +284,5 @@ START_TEST(a_group_in_use_stays)
     free(other);
     free(listener);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("target_group");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_test(tc, a_group_has_defaults_by_its_protocol);
-    tcase_add_test(tc, grpc_has_checks_of_its_own);
-    tcase_add_test(tc, a_group_is_made_changed_and_deleted);
-    tcase_add_loop_test(tc, what_does_not_fit_is_refused_by_name, 0, sizeof wrong / sizeof *wrong);
-    tcase_add_test(tc, a_group_has_its_attributes);
-    tcase_add_test(tc, targets_are_registered_and_drain);
-    tcase_add_test(tc, a_target_is_a_worker_or_an_address);
-    tcase_add_test(tc, tasks_of_a_service_are_targets);
-    tcase_add_test(tc, a_group_in_use_stays);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

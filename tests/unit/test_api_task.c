@@ -2,7 +2,7 @@
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
-START_TEST(run_task_answers_with_the_whole_task)
+TEST(run_task_answers_with_the_whole_task)
 {
     json_t *json =
         ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\",\"startedBy\":\"me\","
@@ -41,7 +41,6 @@ START_TEST(run_task_answers_with_the_whole_task)
     ck_assert_ptr_null(at(json, "tasks.0.stopCode"));
     json_decref(json);
 }
-END_TEST
 
 /* web:1 is one container `app` with 128 cpu units and 64 MiB. */
 static const struct {
@@ -53,7 +52,7 @@ static const struct {
      "32"},
 };
 
-START_TEST(a_task_takes_what_its_overrides_say)
+TEST(a_task_takes_what_its_overrides_say, .rows = ROWS(sizes))
 {
     json_t *json =
         ecs_ok("RunTask", "{\"taskDefinition\":\"web\",\"overrides\":%s}", sizes[_i].overrides);
@@ -67,9 +66,8 @@ START_TEST(a_task_takes_what_its_overrides_say)
         "InvalidParameterException",
         "Override for container named x is not a container in the TaskDefinition.");
 }
-END_TEST
 
-START_TEST(the_same_token_gets_the_same_task)
+TEST(the_same_token_gets_the_same_task)
 {
     char *first = run_one(",\"clientToken\":\"t1\"");
     char *again = run_one(",\"clientToken\":\"t1\"");
@@ -88,10 +86,9 @@ START_TEST(the_same_token_gets_the_same_task)
     free(again);
     free(other);
 }
-END_TEST
 
 /* What the waiters tasks-running and tasks-stopped look at. */
-START_TEST(a_task_runs_and_stops)
+TEST(a_task_runs_and_stops)
 {
     char *arn = run_one("");
     json_t *json;
@@ -122,9 +119,8 @@ START_TEST(a_task_runs_and_stops)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
-START_TEST(a_task_that_is_not_there_is_missing)
+TEST(a_task_that_is_not_there_is_missing)
 {
     char *arn = run_one("");
     json_t *json = ecs_ok("DescribeTasks", "{\"tasks\":[\"" HEX32 "\",\"%s\"]}", arn);
@@ -141,7 +137,6 @@ START_TEST(a_task_that_is_not_there_is_missing)
     json_decref(json);
     free(arn);
 }
-END_TEST
 
 /* Of three tasks, on workers 1, 2 and 3: two by "me", the one on worker 3 stopped. */
 static const struct {
@@ -164,7 +159,7 @@ static const struct {
     {"\"containerInstance\":\"" WORKERS "2\",\"desiredStatus\":\"STOPPED\"", 0},
 };
 
-START_TEST(tasks_are_listed_by_what_is_asked)
+TEST(tasks_are_listed_by_what_is_asked, .rows = ROWS(task_lists))
 {
     json_t *json =
         ecs_ok("RunTask", "{\"taskDefinition\":\"web:1\",\"count\":3,\"startedBy\":\"me\"}");
@@ -180,18 +175,16 @@ START_TEST(tasks_are_listed_by_what_is_asked)
     ck_assert_ptr_null(at(json, "nextToken"));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(filters_that_name_what_is_not_there_are_refused)
+TEST(filters_that_name_what_is_not_there_are_refused)
 {
     ck_assert_ecs_refused("ListTasks", "{\"serviceName\":\"web\"}", "ServiceNotFoundException",
                           "Service not found.");
     ck_assert_ecs_refused("ListTasks", "{\"containerInstance\":\"" HEX32 "\"}",
                           "InvalidParameterException", "not found");
 }
-END_TEST
 
-START_TEST(tasks_come_in_pages)
+TEST(tasks_come_in_pages)
 {
     json_t *json, *next;
 
@@ -205,30 +198,13 @@ START_TEST(tasks_come_in_pages)
     json_decref(next);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_command_is_refused_with_the_one_that_does_it)
+TEST(a_command_is_refused_with_the_one_that_does_it)
 {
     ck_assert_ecs_refused("ExecuteCommand",
                           "{\"task\":\"" ARN "task/default/" HEX32 "\",\"interactive\":true,"
                           "\"container\":\"app\",\"command\":\"ls /\"}",
                           "ClientException", "cais exec -C default -c app " HEX32 " ls /");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("three workers");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, run_task_answers_with_the_whole_task);
-    tcase_add_test(tc, a_command_is_refused_with_the_one_that_does_it);
-    tcase_add_loop_test(tc, a_task_takes_what_its_overrides_say, 0, ROWS(sizes));
-    tcase_add_test(tc, the_same_token_gets_the_same_task);
-    tcase_add_test(tc, a_task_runs_and_stops);
-    tcase_add_test(tc, a_task_that_is_not_there_is_missing);
-    tcase_add_loop_test(tc, tasks_are_listed_by_what_is_asked, 0, ROWS(task_lists));
-    tcase_add_test(tc, filters_that_name_what_is_not_there_are_refused);
-    tcase_add_test(tc, tasks_come_in_pages);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

@@ -2,7 +2,7 @@
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
-START_TEST(a_task_definition_is_echoed_with_its_revision)
+TEST(a_task_definition_is_echoed_with_its_revision)
 {
     json_t *json = ecs_ok("DescribeTaskDefinition", "{\"taskDefinition\":\"web\"}");
 
@@ -21,9 +21,8 @@ START_TEST(a_task_definition_is_echoed_with_its_revision)
     ck_assert_str_eq(text_at(json, "tags.0.value"), "quay");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(ignored_exit_codes_are_echoed)
+TEST(ignored_exit_codes_are_echoed)
 {
     json_t *json =
         ecs_ok("RegisterTaskDefinition",
@@ -38,9 +37,8 @@ START_TEST(ignored_exit_codes_are_echoed)
     ck_assert_int_eq(json_integer_value(json_array_get(codes, 1)), 0);
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_deregistered_revision_is_inactive_and_no_longer_the_newest)
+TEST(a_deregistered_revision_is_inactive_and_no_longer_the_newest)
 {
     json_t *json;
 
@@ -57,9 +55,8 @@ START_TEST(a_deregistered_revision_is_inactive_and_no_longer_the_newest)
     ck_assert_str_eq(text_at(json, "taskDefinitionArns.0"), ARN "task-definition/web:2");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(an_inactive_revision_is_deleted_and_an_active_one_is_not)
+TEST(an_inactive_revision_is_deleted_and_an_active_one_is_not)
 {
     json_t *json;
 
@@ -87,16 +84,14 @@ START_TEST(an_inactive_revision_is_deleted_and_an_active_one_is_not)
     ck_assert_str_eq(text_at(json, "taskDefinition.status"), "ACTIVE");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(a_task_definition_that_is_not_there_cannot_be_described)
+TEST(a_task_definition_that_is_not_there_cannot_be_described)
 {
     ck_assert_ecs_refused("DescribeTaskDefinition", "{\"taskDefinition\":\"api\"}",
                           "ClientException", "Unable to describe task definition.");
     ck_assert_ecs_refused("DescribeTaskDefinition", "{\"taskDefinition\":\"web:9\"}",
                           "ClientException", "Unable to describe task definition.");
 }
-END_TEST
 
 /* Family and revision of each, in the order listed. */
 static const struct {
@@ -126,7 +121,7 @@ static void append_page(json_t *json, struct buffer *out)
     }
 }
 
-START_TEST(task_definitions_are_listed_in_either_order)
+TEST(task_definitions_are_listed_in_either_order, .rows = ROWS(listings))
 {
     struct buffer listed = {0};
     char token[600] = "";
@@ -149,7 +144,6 @@ START_TEST(task_definitions_are_listed_in_either_order)
                   listings[_i].why, buffer_text(&listed));
     buffer_fini(&listed);
 }
-END_TEST
 
 /* "web" and "web-b" have an ACTIVE revision, "old" and "web-a" have none. */
 static const struct {
@@ -181,7 +175,7 @@ static void register_families(void)
     do_ok("DeregisterTaskDefinition", "{\"taskDefinition\":\"old:1\"}");
 }
 
-START_TEST(families_are_listed_by_prefix_and_status)
+TEST(families_are_listed_by_prefix_and_status, .rows = ROWS(families))
 {
     struct buffer listed = {0};
     char token[600] = "";
@@ -202,9 +196,8 @@ START_TEST(families_are_listed_by_prefix_and_status)
                   families[_i].why, buffer_text(&listed));
     buffer_fini(&listed);
 }
-END_TEST
 
-START_TEST(a_page_of_families_does_not_go_on_with_another_prefix)
+TEST(a_page_of_families_does_not_go_on_with_another_prefix)
 {
     json_t *json;
     char *body;
@@ -217,20 +210,5 @@ START_TEST(a_page_of_families_does_not_go_on_with_another_prefix)
     free(body);
     json_decref(json);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("three workers");
-
-    tcase_add_checked_fixture(tc, open_cluster, world_close);
-    tcase_add_test(tc, a_task_definition_is_echoed_with_its_revision);
-    tcase_add_test(tc, ignored_exit_codes_are_echoed);
-    tcase_add_test(tc, a_deregistered_revision_is_inactive_and_no_longer_the_newest);
-    tcase_add_test(tc, an_inactive_revision_is_deleted_and_an_active_one_is_not);
-    tcase_add_test(tc, a_task_definition_that_is_not_there_cannot_be_described);
-    tcase_add_loop_test(tc, task_definitions_are_listed_in_either_order, 0, ROWS(listings));
-    tcase_add_loop_test(tc, families_are_listed_by_prefix_and_status, 0, ROWS(families));
-    tcase_add_test(tc, a_page_of_families_does_not_go_on_with_another_prefix);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = open_cluster, .tear_down = world_close);

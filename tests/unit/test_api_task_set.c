@@ -34,7 +34,7 @@ static char *create_set(void)
     return id;
 }
 
-START_TEST(one_is_shown_as_ecs_shows_it)
+TEST(one_is_shown_as_ecs_shows_it)
 {
     char *id = create_set();
     char arn[128];
@@ -58,9 +58,8 @@ START_TEST(one_is_shown_as_ecs_shows_it)
     json_decref(json);
     free(id);
 }
-END_TEST
 
-START_TEST(a_service_shows_them_instead_of_deployments)
+TEST(a_service_shows_them_instead_of_deployments)
 {
     char *id = create_set();
     json_t *json =
@@ -76,9 +75,8 @@ START_TEST(a_service_shows_them_instead_of_deployments)
     json_decref(json);
     free(id);
 }
-END_TEST
 
-START_TEST(a_deleted_one_drains_at_no_scale)
+TEST(a_deleted_one_drains_at_no_scale)
 {
     char *id = create_set();
     json_t *json = ecs_ok("DeleteTaskSet", "{" OF_WEB ",\"taskSet\":\"%s\",\"force\":true}", id);
@@ -89,7 +87,6 @@ START_TEST(a_deleted_one_drains_at_no_scale)
     json_decref(json);
     free(id);
 }
-END_TEST
 
 static const struct {
     const char *action;
@@ -118,20 +115,9 @@ static const struct {
      "taskDefinition can not be specified for services with an EXTERNAL deployment controller."},
 };
 
-START_TEST(each_error_is_ecs_s)
+TEST(each_error_is_ecs_s, .rows = ROWS(refused))
 {
     ck_assert_ecs_refused(refused[_i].action, refused[_i].body, refused[_i].type, refused[_i].text);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("api_task_set");
-
-    tcase_add_checked_fixture(tc, furnish, world_close);
-    tcase_add_test(tc, one_is_shown_as_ecs_shows_it);
-    tcase_add_test(tc, a_service_shows_them_instead_of_deployments);
-    tcase_add_test(tc, a_deleted_one_drains_at_no_scale);
-    tcase_add_loop_test(tc, each_error_is_ecs_s, 0, (int)(sizeof refused / sizeof *refused));
-    return run_cases("api_task_set", tc);
-}
+SUITE(.set_up = furnish, .tear_down = world_close);

@@ -60,7 +60,7 @@ static void take_step(const struct step *step)
 
 #define ENTRY(name, value) "<entry><key>" name "</key><value>" value "</value></entry>"
 
-START_TEST(a_topic_is_made_once_and_keeps_what_it_was_given)
+TEST(a_topic_is_made_once_and_keeps_what_it_was_given)
 {
     static const struct step steps[] = {
         {"CreateTopic&Name=web&Attributes.entry.1.key=DisplayName&Attributes.entry.1.value=0"
@@ -97,9 +97,8 @@ START_TEST(a_topic_is_made_once_and_keeps_what_it_was_given)
 
     take_steps(steps);
 }
-END_TEST
 
-START_TEST(what_cais_does_without_is_refused_by_name)
+TEST(what_cais_does_without_is_refused_by_name)
 {
     static const struct step steps[] = {
         {"CreateTopic&Name=web.fifo", 400, "no FIFO topics"},
@@ -148,7 +147,6 @@ START_TEST(what_cais_does_without_is_refused_by_name)
 
     take_steps(steps);
 }
-END_TEST
 
 /* ---- subscriptions */
 
@@ -239,7 +237,7 @@ static char *confirm_by_link(void)
     return mem_format("TopicArn=" TOPIC "&Token=%s", token);
 }
 
-START_TEST(an_endpoint_is_asked_and_confirms_by_a_link)
+TEST(an_endpoint_is_asked_and_confirms_by_a_link)
 {
     int status;
 
@@ -265,9 +263,8 @@ START_TEST(an_endpoint_is_asked_and_confirms_by_a_link)
     ck_assert_uint_eq(messages_waiting(), 3);
     ck_assert_int_eq(follow("DeleteTopic", "TopicArn=" TOPIC), 400); /* Only these two are open. */
 }
-END_TEST
 
-START_TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
+TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
 {
     int status;
 
@@ -285,9 +282,8 @@ START_TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
     check_step("Unsubscribe&SubscriptionArn=", arn, "UnsubscribeResponse");
     take_step(&(struct step){"ListSubscriptions", 200, "!a@example.com"});
 }
-END_TEST
 
-START_TEST(a_subscription_is_read_back_as_it_was_written)
+TEST(a_subscription_is_read_back_as_it_was_written)
 {
     int status;
 
@@ -315,7 +311,6 @@ START_TEST(a_subscription_is_read_back_as_it_was_written)
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("RawMessageDelivery", "false"));
 }
-END_TEST
 
 /* ---- messages */
 
@@ -325,7 +320,7 @@ static int keep_message(void *context, const State__TopicMessage *record)
     return 1;
 }
 
-START_TEST(messages_wait_with_their_attributes_until_they_are_delivered)
+TEST(messages_wait_with_their_attributes_until_they_are_delivered)
 {
     uint64_t seqs[3];
     Command__EndDeliveries ends = COMMAND__END_DELIVERIES__INIT;
@@ -370,9 +365,8 @@ START_TEST(messages_wait_with_their_attributes_until_they_are_delivered)
     ck_assert_int_eq(tables_check(txn, &differs), 0);
     ck_assert_msg(!differs, "%s", differs);
 }
-END_TEST
 
-START_TEST(lists_go_on_behind_their_pages)
+TEST(lists_go_on_behind_their_pages)
 {
     int status;
     scope(text_free) char *first = NULL;
@@ -389,19 +383,5 @@ START_TEST(lists_go_on_behind_their_pages)
     check_step("ListTopics&NextToken=", token, ":t100<");
     take_step(&(struct step){"ListTopics&NextToken=x", 400, "NextToken"});
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("topic");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_topic_is_made_once_and_keeps_what_it_was_given);
-    tcase_add_test(tc, what_cais_does_without_is_refused_by_name);
-    tcase_add_test(tc, an_endpoint_is_asked_and_confirms_by_a_link);
-    tcase_add_test(tc, who_said_so_ends_a_subscription_with_a_signature_alone);
-    tcase_add_test(tc, a_subscription_is_read_back_as_it_was_written);
-    tcase_add_test(tc, messages_wait_with_their_attributes_until_they_are_delivered);
-    tcase_add_test(tc, lists_go_on_behind_their_pages);
-    return run_cases("api_topic", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

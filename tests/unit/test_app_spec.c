@@ -34,7 +34,7 @@ static const char *const good[] = {
     "\"Hooks\": []\n}\n",
 };
 
-START_TEST(it_is_read_as_people_save_it)
+TEST(it_is_read_as_people_save_it, .rows = ROWS(good))
 {
     char *problem = NULL;
     Command__AppSpec *spec = app_spec_read((struct bytes){good[_i], strlen(good[_i])}, &problem);
@@ -47,9 +47,8 @@ START_TEST(it_is_read_as_people_save_it)
     ck_assert_ptr_null(spec->network_configuration);
     command__app_spec__free_unpacked(spec, NULL);
 }
-END_TEST
 
-START_TEST(network_and_capacity_are_read)
+TEST(network_and_capacity_are_read)
 {
     static const char text[] =
         YAML("        PlatformVersion: LATEST\n        NetworkConfiguration:\n"
@@ -73,7 +72,6 @@ START_TEST(network_and_capacity_are_read)
     ck_assert_int_eq(spec->capacity_provider_strategy[0]->weight, 2);
     command__app_spec__free_unpacked(spec, NULL);
 }
-END_TEST
 
 static const struct {
     const char *text, *piece;
@@ -111,22 +109,11 @@ static const struct {
     {YAML("        CapacityProviderStrategy: {Base: 1}\n"), "has to be a list"},
 };
 
-START_TEST(what_is_wrong_is_said)
+TEST(what_is_wrong_is_said, .rows = ROWS(bad))
 {
     char *problem = NULL;
 
     ck_assert_ptr_null(app_spec_read((struct bytes){bad[_i].text, strlen(bad[_i].text)}, &problem));
     ck_assert_msg(strstr(problem, bad[_i].piece), "%s: %s", bad[_i].text, problem);
     free(problem);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("app_spec");
-
-    tcase_add_loop_test(tc, it_is_read_as_people_save_it, 0, sizeof good / sizeof *good);
-    tcase_add_test(tc, network_and_capacity_are_read);
-    tcase_add_loop_test(tc, what_is_wrong_is_said, 0, sizeof bad / sizeof *bad);
-    return run_cases("app_spec", tc);
 }

@@ -3,7 +3,7 @@
 
 #include "tests/unit/apply_world.h"
 
-START_TEST(bytes_that_are_no_command_are_refused)
+TEST(bytes_that_are_no_command_are_refused)
 {
     static const struct {
         const char *why;
@@ -22,9 +22,8 @@ START_TEST(bytes_that_are_no_command_are_refused)
         ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_SERVER);
     }
 }
-END_TEST
 
-START_TEST(a_command_of_a_newer_program_is_not_passed_over)
+TEST(a_command_of_a_newer_program_is_not_passed_over)
 {
     const struct bytes unknown = {"\xfa\x07\x01x", 4}; /* Body 127. */
     uint64_t before = world_hash();
@@ -34,10 +33,9 @@ START_TEST(a_command_of_a_newer_program_is_not_passed_over)
     ck_assert_uint_eq(world_hash(), before);
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
 /* Every body, empty: a length-delimited field of length 0. */
-START_TEST(empty_bodies_never_fail)
+TEST(empty_bodies_never_fail)
 {
     for (unsigned field = 2; field <= 20; field++) {
         unsigned tag = field << 3 | 2;
@@ -55,18 +53,16 @@ START_TEST(empty_bodies_never_fail)
             ck_assert_msg(w.result->problem != NULL, "field %u", field);
     }
 }
-END_TEST
 
-START_TEST(a_command_beyond_the_limit_is_refused)
+TEST(a_command_beyond_the_limit_is_refused)
 {
     static uint8_t huge[(1 << 20) + 1];
 
     apply_raw((struct bytes){huge, sizeof huge});
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVER, "The command is too large.");
 }
-END_TEST
 
-START_TEST(settings_are_stored_once)
+TEST(settings_are_stored_once)
 {
     State__Settings settings = STATE__SETTINGS__INIT, *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -83,9 +79,8 @@ START_TEST(settings_are_stored_once)
     ck_assert_str_eq(stored->region, "us-east-1");
     state__settings__free_unpacked(stored, NULL);
 }
-END_TEST
 
-START_TEST(the_level_rises_and_never_falls)
+TEST(the_level_rises_and_never_falls)
 {
     State__Settings settings = STATE__SETTINGS__INIT, *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -111,7 +106,6 @@ START_TEST(the_level_rises_and_never_falls)
     ck_assert_str_eq(stored->region, "us-east-1");
     state__settings__free_unpacked(stored, NULL);
 }
-END_TEST
 
 static void put_bytes(ProtobufCBinaryData *out, const char *text)
 {
@@ -119,7 +113,7 @@ static void put_bytes(ProtobufCBinaryData *out, const char *text)
     out->len = strlen(text);
 }
 
-START_TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
+TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
 {
     State__Settings settings = STATE__SETTINGS__INIT, *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -149,9 +143,8 @@ START_TEST(an_authority_takes_the_place_of_another_and_of_no_other_setting)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "An authority takes the place of another, and has a key.");
 }
-END_TEST
 
-START_TEST(a_cluster_is_made_once_and_made_anew_after_deletion)
+TEST(a_cluster_is_made_once_and_made_anew_after_deletion)
 {
     uint64_t first = create_cluster("blue");
 
@@ -167,17 +160,15 @@ START_TEST(a_cluster_is_made_once_and_made_anew_after_deletion)
     ck_assert_uint_eq(w.result->seq, first);
     ck_assert_uint_gt(create_cluster("blue"), first);
 }
-END_TEST
 
-START_TEST(a_cluster_without_a_name_is_default)
+TEST(a_cluster_without_a_name_is_default)
 {
     create_cluster(NULL);
     ck_assert_done();
     ck_assert_str_eq(w.result->name, "default");
 }
-END_TEST
 
-START_TEST(a_cluster_in_use_is_not_deleted)
+TEST(a_cluster_in_use_is_not_deleted)
 {
     delete_cluster("default");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND, "Cluster not found.");
@@ -194,9 +185,8 @@ START_TEST(a_cluster_in_use_is_not_deleted)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_CONTAINS_SERVICES,
                       "The Cluster cannot be deleted while Services are active.");
 }
-END_TEST
 
-START_TEST(an_update_is_of_a_cluster_that_lives)
+TEST(an_update_is_of_a_cluster_that_lives)
 {
     Ecs__UpdateClusterRequest request = ECS__UPDATE_CLUSTER_REQUEST__INIT;
     Command__UpdateCluster body = COMMAND__UPDATE_CLUSTER__INIT;
@@ -215,9 +205,8 @@ START_TEST(an_update_is_of_a_cluster_that_lives)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
                       "The referenced cluster was inactive.");
 }
-END_TEST
 
-START_TEST(a_deleted_cluster_refuses_services)
+TEST(a_deleted_cluster_refuses_services)
 {
     create_cluster("default");
     register_definition("web", 10, 10, 0);
@@ -226,9 +215,8 @@ START_TEST(a_deleted_cluster_refuses_services)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
                       "The referenced cluster was inactive.");
 }
-END_TEST
 
-START_TEST(a_long_name_never_becomes_a_key)
+TEST(a_long_name_never_becomes_a_key)
 {
     char name[600];
 
@@ -245,9 +233,8 @@ START_TEST(a_long_name_never_becomes_a_key)
     create_service("web", name, 1, 1);
     ck_assert_ptr_nonnull(w.result->problem);
 }
-END_TEST
 
-START_TEST(revisions_count_up_for_ever)
+TEST(revisions_count_up_for_ever)
 {
     State__TaskDefinition *newest;
 
@@ -268,9 +255,8 @@ START_TEST(revisions_count_up_for_ever)
     ck_assert_int_eq(table_task_definition_newest(w.txn, "web", &newest), TABLE_ABSENT);
     ck_assert_uint_eq(register_definition("web", 256, 512, 0), 3);
 }
-END_TEST
 
-START_TEST(deregistering_names_one_revision_and_may_be_repeated)
+TEST(deregistering_names_one_revision_and_may_be_repeated)
 {
     register_definition("web", 1, 1, 0);
     deregister_definition("web");
@@ -284,7 +270,6 @@ START_TEST(deregistering_names_one_revision_and_may_be_repeated)
     deregister_definition("web:1");
     ck_assert_done();
 }
-END_TEST
 
 static int collect_definition(void *context, const State__TaskDefinition *definition)
 {
@@ -295,7 +280,7 @@ static int collect_definition(void *context, const State__TaskDefinition *defini
     return 0;
 }
 
-START_TEST(task_definitions_are_walked_by_family_and_revision)
+TEST(task_definitions_are_walked_by_family_and_revision)
 {
     static const struct {
         const char *family;
@@ -324,9 +309,8 @@ START_TEST(task_definitions_are_walked_by_family_and_revision)
         ck_assert_str_eq(list, cases[i].then);
     }
 }
-END_TEST
 
-START_TEST(the_same_commands_give_the_same_hash_and_others_do_not)
+TEST(the_same_commands_give_the_same_hash_and_others_do_not)
 {
     uint64_t once, again;
 
@@ -342,10 +326,9 @@ START_TEST(the_same_commands_give_the_same_hash_and_others_do_not)
     again = world_hash();
     ck_assert_uint_eq(again, once);
 }
-END_TEST
 
 /* Validation refuses it, and apply does not count on that. */
-START_TEST(a_tag_without_a_key_is_in_nobodys_way)
+TEST(a_tag_without_a_key_is_in_nobodys_way)
 {
     Ecs__Tag nameless = ECS__TAG__INIT, tag = ECS__TAG__INIT, *given[] = {&nameless},
              *put[] = {&tag};
@@ -367,16 +350,5 @@ START_TEST(a_tag_without_a_key_is_in_nobodys_way)
     APPLY(TAG_RESOURCE, tag_resource, &change);
     ck_assert_done();
 }
-END_TEST
 
-RUN_TESTS("apply", bytes_that_are_no_command_are_refused, empty_bodies_never_fail,
-          a_command_beyond_the_limit_is_refused, settings_are_stored_once,
-          a_command_of_a_newer_program_is_not_passed_over, the_level_rises_and_never_falls,
-          an_authority_takes_the_place_of_another_and_of_no_other_setting,
-          a_cluster_is_made_once_and_made_anew_after_deletion, a_cluster_without_a_name_is_default,
-          a_cluster_in_use_is_not_deleted, an_update_is_of_a_cluster_that_lives,
-          a_tag_without_a_key_is_in_nobodys_way, a_deleted_cluster_refuses_services,
-          a_long_name_never_becomes_a_key, revisions_count_up_for_ever,
-          deregistering_names_one_revision_and_may_be_repeated,
-          task_definitions_are_walked_by_family_and_revision,
-          the_same_commands_give_the_same_hash_and_others_do_not)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -62,7 +62,7 @@ static size_t times_said(void)
     return count;
 }
 
-START_TEST(three_failures_within_five_minutes_are_enough)
+TEST(three_failures_within_five_minutes_are_enough)
 {
     uint64_t bad = register_worker(1, "", 4096, 4096, 1);
     uint64_t good = register_worker(2, "", 4096, 4096, 1);
@@ -80,9 +80,8 @@ START_TEST(three_failures_within_five_minutes_are_enough)
                              "00000000000000000000000000000001) for 5 minutes: 3 tasks failed "
                              "there.");
 }
-END_TEST
 
-START_TEST(failures_far_apart_and_tasks_that_ran_are_not)
+TEST(failures_far_apart_and_tasks_that_ran_are_not)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
@@ -95,9 +94,8 @@ START_TEST(failures_far_apart_and_tasks_that_ran_are_not)
         end_task(worker, 11000);
     ck_assert_uint_eq(avoided_until(worker), 0);
 }
-END_TEST
 
-START_TEST(more_failures_prolong_it_and_say_nothing_new)
+TEST(more_failures_prolong_it_and_say_nothing_new)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
@@ -111,9 +109,8 @@ START_TEST(more_failures_prolong_it_and_say_nothing_new)
         end_task(worker, 0);
     ck_assert_uint_eq(times_said(), 2);
 }
-END_TEST
 
-START_TEST(the_last_sixteen_are_remembered)
+TEST(the_last_sixteen_are_remembered)
 {
     uint64_t workers[20];
 
@@ -131,10 +128,9 @@ START_TEST(the_last_sixteen_are_remembered)
     ck_assert_uint_ne(avoided_until(workers[5]), 0);
     ck_assert_uint_ne(avoided_until(workers[19]), 0);
 }
-END_TEST
 
 /* Whoever updates it may have removed the cause. */
-START_TEST(an_update_forgets_them)
+TEST(an_update_forgets_them)
 {
     uint64_t worker = register_worker(1, "", 4096, 4096, 1);
 
@@ -145,9 +141,8 @@ START_TEST(an_update_forgets_them)
     update_service("web", 3, NULL, false);
     ck_assert_uint_eq(remembered(), 0);
 }
-END_TEST
 
-START_TEST(a_daemon_has_no_other_place)
+TEST(a_daemon_has_no_other_place)
 {
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     Command__CreateService body = COMMAND__CREATE_SERVICE__INIT;
@@ -168,9 +163,5 @@ START_TEST(a_daemon_has_no_other_place)
         end_task(worker, 0);
     ck_assert_uint_eq(remembered(), 0);
 }
-END_TEST
 
-RUN_TESTS("avoid", three_failures_within_five_minutes_are_enough,
-          failures_far_apart_and_tasks_that_ran_are_not,
-          more_failures_prolong_it_and_say_nothing_new, the_last_sixteen_are_remembered,
-          an_update_forgets_them, a_daemon_has_no_other_place)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -74,7 +74,7 @@ static void ck_assert_known(const char *expected)
     ck_assert_str_eq(buffer_text(&text), expected);
 }
 
-START_TEST(a_due_time_gets_one_backup)
+TEST(a_due_time_gets_one_backup)
 {
     made("m1", "a", w.now_ms);
     ck_assert_done();
@@ -85,9 +85,8 @@ START_TEST(a_due_time_gets_one_backup)
     made("m2", "b", w.now_ms + 1);
     ck_assert_known("a[/own][] b[/own][] ");
 }
-END_TEST
 
-START_TEST(a_clock_that_was_far_ahead_does_not_end_backups)
+TEST(a_clock_that_was_far_ahead_does_not_end_backups)
 {
     made("m1", "wrong", w.now_ms + 1000 * HOUR_MS);
     made("m2", "right", w.now_ms);
@@ -95,9 +94,8 @@ START_TEST(a_clock_that_was_far_ahead_does_not_end_backups)
     made("m1", "again", w.now_ms);
     ck_assert_known("wrong[/own][] right[/own][] ");
 }
-END_TEST
 
-START_TEST(a_backup_is_listed_while_it_is_somewhere)
+TEST(a_backup_is_listed_while_it_is_somewhere)
 {
     scope(backups_record_free) State__Backups *backups = NULL;
 
@@ -113,9 +111,8 @@ START_TEST(a_backup_is_listed_while_it_is_somewhere)
     holds_only("m1", COPIES, "c");
     ck_assert_known("b[/own][] c[/own][far:] ");
 }
-END_TEST
 
-START_TEST(a_failure_stands_until_the_same_step_succeeds)
+TEST(a_failure_stands_until_the_same_step_succeeds)
 {
     fails(COMMAND__REPORT_BACKUP__WHAT_FAILED, "full");
     fails(COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED, "far");
@@ -126,9 +123,8 @@ START_TEST(a_failure_stands_until_the_same_step_succeeds)
     holds_only("m1", COPIES, "a");
     ck_assert_known("a[/own][far:] ");
 }
-END_TEST
 
-START_TEST(what_is_no_report_is_refused)
+TEST(what_is_no_report_is_refused)
 {
     fails(COMMAND__REPORT_BACKUP__WHAT_FAILED, "");
     ck_assert_refused(INVALID, "That is no report of a backup.");
@@ -139,9 +135,8 @@ START_TEST(what_is_no_report_is_refused)
     made("m1", "a", UINT64_MAX - 1);
     ck_assert_known("");
 }
-END_TEST
 
-START_TEST(the_list_is_bounded)
+TEST(the_list_is_bounded)
 {
     scope(backups_record_free) State__Backups *backups = NULL;
     char name[16];
@@ -154,9 +149,8 @@ START_TEST(the_list_is_bounded)
     ck_assert_uint_eq(backups->n_backups, BACKUP_RECORDS_MOST);
     ck_assert_str_eq(backups->backups[0]->name, "2");
 }
-END_TEST
 
-START_TEST(missed_due_times_come_to_the_last_one)
+TEST(missed_due_times_come_to_the_last_one)
 {
     const struct backup_plan plan = {.schedule = {.kind = SCHEDULE_RATE, .rate_s = 12 * 3600}};
 
@@ -167,9 +161,5 @@ START_TEST(missed_due_times_come_to_the_last_one)
     ck_assert_uint_eq(backup_plan_last(&plan, 12 * HOUR_MS, 125 * HOUR_MS), 120 * HOUR_MS);
     ck_assert_uint_eq(backup_plan_last(&plan, 24 * HOUR_MS, 13 * HOUR_MS), BACKUP_NEVER);
 }
-END_TEST
 
-RUN_TESTS("apply_backup", a_due_time_gets_one_backup,
-          a_clock_that_was_far_ahead_does_not_end_backups, a_backup_is_listed_while_it_is_somewhere,
-          a_failure_stands_until_the_same_step_succeeds, what_is_no_report_is_refused,
-          the_list_is_bounded, missed_due_times_come_to_the_last_one)
+SUITE(.set_up = world_open, .tear_down = world_close);

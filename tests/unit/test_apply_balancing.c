@@ -59,7 +59,7 @@ static void furnish(void)
     ck_assert_done();
 }
 
-START_TEST(what_is_new_has_an_id_of_the_leader)
+TEST(what_is_new_has_an_id_of_the_leader)
 {
     static const char *const wrong[] = {"", "0123456789ABCDEF", "0123456789abcde",
                                         "0123456789abcdef0"};
@@ -71,9 +71,8 @@ START_TEST(what_is_new_has_an_id_of_the_leader)
     create_balancer(ID);
     ck_assert_done();
 }
-END_TEST
 
-START_TEST(a_target_drains_for_the_groups_delay)
+TEST(a_target_drains_for_the_groups_delay)
 {
     Elbv2__RegisterTargetsRequest request = ELBV2__REGISTER_TARGETS_REQUEST__INIT;
     Elbv2__TargetDescription target = ELBV2__TARGET_DESCRIPTION__INIT, *targets[] = {&target};
@@ -92,7 +91,6 @@ START_TEST(a_target_drains_for_the_groups_delay)
     ck_assert_uint_eq(group->n_targets, 1);
     ck_assert_uint_eq(group->targets[0]->drain_until_ms, w.now_ms + 300000);
 }
-END_TEST
 
 static void del_first(enum table table)
 {
@@ -104,7 +102,7 @@ static void del_first(enum table table)
     ck_assert_int_eq(cursor_del(cursor), 0);
 }
 
-START_TEST(what_is_lost_is_missed)
+TEST(what_is_lost_is_missed)
 {
     static const enum table tables[] = {TABLE_LOAD_BALANCER, TABLE_LISTENER, TABLE_TARGET_GROUP,
                                         TABLE_BALANCING_NAME};
@@ -121,7 +119,5 @@ START_TEST(what_is_lost_is_missed)
         free(text);
     }
 }
-END_TEST
 
-RUN_TESTS("apply_balancing", what_is_new_has_an_id_of_the_leader,
-          a_target_drains_for_the_groups_delay, what_is_lost_is_missed)
+SUITE(.set_up = world_open, .tear_down = world_close);

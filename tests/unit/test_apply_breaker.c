@@ -96,7 +96,7 @@ static uint32_t counted(uint64_t seq)
     return failures;
 }
 
-START_TEST(three_failed_starts_go_back_to_what_was_completed)
+TEST(three_failed_starts_go_back_to_what_was_completed)
 {
     State__ServiceDeployment *record;
     State__Deployment *back;
@@ -121,9 +121,8 @@ START_TEST(three_failed_starts_go_back_to_what_was_completed)
     ck_assert_uint_eq(record->breaker->threshold, 3);
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(without_rollback_it_stays_failed)
+TEST(without_rollback_it_stays_failed)
 {
     begin(false, true);
     update_service("web", -1, "web:2", false);
@@ -131,9 +130,8 @@ START_TEST(without_rollback_it_stays_failed)
     ck_assert_uint_eq(primary(), 2);
     ck_assert_int_eq(rollout_of(2), STATE__ROLLOUT_STATE__ROLLOUT_FAILED);
 }
-END_TEST
 
-START_TEST(the_first_deployment_has_nothing_to_go_back_to)
+TEST(the_first_deployment_has_nothing_to_go_back_to)
 {
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 64, 64, 0);
@@ -143,18 +141,16 @@ START_TEST(the_first_deployment_has_nothing_to_go_back_to)
     ck_assert_uint_eq(primary(), 1);
     ck_assert_int_eq(rollout_of(1), STATE__ROLLOUT_STATE__ROLLOUT_FAILED);
 }
-END_TEST
 
-START_TEST(a_completed_deployment_is_not_broken_by_failures)
+TEST(a_completed_deployment_is_not_broken_by_failures)
 {
     begin(true, true);
     fail_times(10);
     ck_assert_int_eq(rollout_of(1), STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
 }
-END_TEST
 
 /* What it goes back to must not be given up: there is nothing else. */
-START_TEST(a_rollback_is_tried_for_as_long_as_it_takes)
+TEST(a_rollback_is_tried_for_as_long_as_it_takes)
 {
     begin(true, true);
     update_service("web", -1, "web:2", false);
@@ -162,9 +158,8 @@ START_TEST(a_rollback_is_tried_for_as_long_as_it_takes)
     ck_assert_uint_eq(primary(), 1);
     ck_assert_int_eq(rollout_of(1), STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS);
 }
-END_TEST
 
-START_TEST(a_healthy_task_makes_up_for_failures)
+TEST(a_healthy_task_makes_up_for_failures)
 {
     begin(true, true);
     update_service("web", -1, "web:2", false);
@@ -176,9 +171,8 @@ START_TEST(a_healthy_task_makes_up_for_failures)
     ck_assert_uint_eq(counted(2), 0);
     ck_assert_uint_eq(primary(), 2);
 }
-END_TEST
 
-START_TEST(or_it_does_not_if_so_asked)
+TEST(or_it_does_not_if_so_asked)
 {
     begin(true, false);
     update_service("web", -1, "web:2", false);
@@ -186,7 +180,6 @@ START_TEST(or_it_does_not_if_so_asked)
     note(0, 2);
     ck_assert_uint_eq(counted(2), 2);
 }
-END_TEST
 
 static void report_health(unsigned task, State__HealthState health)
 {
@@ -205,7 +198,7 @@ static void report_health(unsigned task, State__HealthState health)
     ck_assert_done();
 }
 
-START_TEST(failed_health_checks_count_at_any_time)
+TEST(failed_health_checks_count_at_any_time)
 {
     begin(true, true);
     update_service("web", -1, "web:2", false);
@@ -219,7 +212,6 @@ START_TEST(failed_health_checks_count_at_any_time)
     }
     ck_assert_uint_eq(primary(), 1);
 }
-END_TEST
 
 static uint64_t start_after(void)
 {
@@ -231,7 +223,7 @@ static uint64_t start_after(void)
 }
 
 /* Workers tell that a task ends before they tell that it has. */
-START_TEST(nothing_takes_the_place_of_a_task_that_is_failing)
+TEST(nothing_takes_the_place_of_a_task_that_is_failing)
 {
     begin(true, true);
     place_tasks(service, 1, 3, 1, worker);
@@ -243,9 +235,8 @@ START_TEST(nothing_takes_the_place_of_a_task_that_is_failing)
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPING, w.now_ms - 20000, 0, "");
     ck_assert_uint_lt(start_after(), w.now_ms); /* It ran: it is replaced at once. */
 }
-END_TEST
 
-START_TEST(an_update_ends_the_waiting)
+TEST(an_update_ends_the_waiting)
 {
     State__Deployment *deployment;
 
@@ -257,11 +248,5 @@ START_TEST(an_update_ends_the_waiting)
     ck_assert_uint_eq(deployment->consecutive_failures, 0);
     state__deployment__free_unpacked(deployment, NULL);
 }
-END_TEST
 
-RUN_TESTS("breaker", three_failed_starts_go_back_to_what_was_completed,
-          without_rollback_it_stays_failed, the_first_deployment_has_nothing_to_go_back_to,
-          a_completed_deployment_is_not_broken_by_failures,
-          a_rollback_is_tried_for_as_long_as_it_takes, a_healthy_task_makes_up_for_failures,
-          or_it_does_not_if_so_asked, failed_health_checks_count_at_any_time,
-          nothing_takes_the_place_of_a_task_that_is_failing, an_update_ends_the_waiting)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -80,7 +80,7 @@ static bool leaves(unsigned task)
     return leaving;
 }
 
-START_TEST(the_first_task_settles_it_for_all)
+TEST(the_first_task_settles_it_for_all)
 {
     begin(2, "web:latest", false);
     place_tasks(service, 1, 10, 3, worker);
@@ -97,9 +97,8 @@ START_TEST(the_first_task_settles_it_for_all)
                              "its image's tag was moved, and others of its deployment run what it "
                              "meant before.");
 }
-END_TEST
 
-START_TEST(a_worker_that_does_not_know_better_is_left_alone)
+TEST(a_worker_that_does_not_know_better_is_left_alone)
 {
     begin(2, "web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
@@ -109,9 +108,8 @@ START_TEST(a_worker_that_does_not_know_better_is_left_alone)
     say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
     ck_assert(!leaves(11));
 }
-END_TEST
 
-START_TEST(another_deployment_asks_anew)
+TEST(another_deployment_asks_anew)
 {
     begin(2, "web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
@@ -123,9 +121,8 @@ START_TEST(another_deployment_asks_anew)
     check_settled(1, "sha256:one");
     check_settled(2, "sha256:two");
 }
-END_TEST
 
-START_TEST(who_wants_the_tag_has_it)
+TEST(who_wants_the_tag_has_it)
 {
     begin(2, "web:latest", true);
     place_tasks(service, 1, 10, 2, worker);
@@ -133,10 +130,9 @@ START_TEST(who_wants_the_tag_has_it)
     say(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
     ck_assert(!leaves(11));
 }
-END_TEST
 
 /* Managers of the version before make the same of the same log. */
-START_TEST(below_level_2_nothing_is_settled)
+TEST(below_level_2_nothing_is_settled)
 {
     begin(1, "web:latest", false);
     place_tasks(service, 1, 10, 2, worker);
@@ -145,8 +141,5 @@ START_TEST(below_level_2_nothing_is_settled)
     check_settled(1, "");
     ck_assert(!leaves(11));
 }
-END_TEST
 
-RUN_TESTS("apply_images", the_first_task_settles_it_for_all,
-          a_worker_that_does_not_know_better_is_left_alone, another_deployment_asks_anew,
-          who_wants_the_tag_has_it, below_level_2_nothing_is_settled)
+SUITE(.set_up = world_open, .tear_down = world_close);

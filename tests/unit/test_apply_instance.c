@@ -77,7 +77,7 @@ static uint32_t workers_counted(void)
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
 #define INACTIVE STATE__WORKER_STATUS__WORKER_INACTIVE
 
-START_TEST(draining_begins_once_and_ends)
+TEST(draining_begins_once_and_ends)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), began_ms = w.now_ms;
 
@@ -95,9 +95,8 @@ START_TEST(draining_begins_once_and_ends)
               ECS__CONTAINER_INSTANCE_STATUS__VALUE__DRAINING); /* Who is not there: the answer */
     ck_assert_done();                                           /* has a failure. */
 }
-END_TEST
 
-START_TEST(the_operator_names_a_worker_and_a_deadline)
+TEST(the_operator_names_a_worker_and_a_deadline)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1);
 
@@ -113,10 +112,9 @@ START_TEST(the_operator_names_a_worker_and_a_deadline)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "2 workers are called \"w\": say which by its id");
 }
-END_TEST
 
 /* Whoever has them stopped, and for whatever reason. */
-START_TEST(tasks_of_a_reclaimed_worker_are_interrupted)
+TEST(tasks_of_a_reclaimed_worker_are_interrupted)
 {
     Ecs__UpdateContainerInstancesStateRequest request =
         ECS__UPDATE_CONTAINER_INSTANCES_STATE_REQUEST__INIT;
@@ -149,7 +147,6 @@ START_TEST(tasks_of_a_reclaimed_worker_are_interrupted)
     ck_assert_str_eq(status->stopped_reason, "Your Spot Task was interrupted.");
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
 static void scale_in(unsigned id)
 {
@@ -172,7 +169,7 @@ static bool is_scaled_in(uint64_t seq)
     return is;
 }
 
-START_TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains)
+TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains)
 {
     uint64_t busy = register_worker(1, "", 4096, 4096, 1);
     uint64_t drained = register_worker(2, "", 4096, 4096, 1);
@@ -188,9 +185,8 @@ START_TEST(scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains
     ck_assert_worker(busy, ACTIVE, 0, 0);
     ck_assert(!is_scaled_in(busy) && !is_scaled_in(drained));
 }
-END_TEST
 
-START_TEST(a_worker_stays_scaled_in_until_it_is_activated_or_deregistered)
+TEST(a_worker_stays_scaled_in_until_it_is_activated_or_deregistered)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1);
 
@@ -206,9 +202,8 @@ START_TEST(a_worker_stays_scaled_in_until_it_is_activated_or_deregistered)
     ck_assert_worker(seq, ACTIVE, 0, 0);
     ck_assert(!is_scaled_in(seq));
 }
-END_TEST
 
-START_TEST(a_worker_with_tasks_is_deregistered_by_force_only)
+TEST(a_worker_with_tasks_is_deregistered_by_force_only)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1);
     uint64_t service_seq;
@@ -228,9 +223,8 @@ START_TEST(a_worker_with_tasks_is_deregistered_by_force_only)
     place_tasks(service_seq, 1, 101, 1, seq);
     ck_assert_uint_eq(w.result->n_task_ids, 0);
 }
-END_TEST
 
-START_TEST(only_an_agent_started_anew_makes_a_deregistered_worker_active)
+TEST(only_an_agent_started_anew_makes_a_deregistered_worker_active)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 7);
 
@@ -243,9 +237,8 @@ START_TEST(only_an_agent_started_anew_makes_a_deregistered_worker_active)
     ck_assert_worker(seq, ACTIVE, 0, 0);
     ck_assert_uint_eq(workers_counted(), 1);
 }
-END_TEST
 
-START_TEST(a_deregistered_worker_is_forgotten_when_its_agent_is_silent)
+TEST(a_deregistered_worker_is_forgotten_when_its_agent_is_silent)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), seq_found;
 
@@ -261,7 +254,6 @@ START_TEST(a_deregistered_worker_is_forgotten_when_its_agent_is_silent)
     ck_assert_int_eq(table_worker_seq(w.txn, id_of(1), &seq_found), TABLE_ABSENT);
     ck_assert_uint_ne(register_worker(1, "", 4096, 4096, 2), seq); /* Who comes now is new. */
 }
-END_TEST
 
 static void remove_worker(const char *name)
 {
@@ -271,7 +263,7 @@ static void remove_worker(const char *name)
     APPLY(DEREGISTER_CONTAINER_INSTANCE, deregister_container_instance, &body);
 }
 
-START_TEST(a_worker_that_was_removed_is_lost_and_never_comes_back)
+TEST(a_worker_that_was_removed_is_lost_and_never_comes_back)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), found;
     State__TaskStatus *status;
@@ -297,9 +289,8 @@ START_TEST(a_worker_that_was_removed_is_lost_and_never_comes_back)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                       "there is no worker \"nobody\"");
 }
-END_TEST
 
-START_TEST(workers_are_looked_through_in_pieces)
+TEST(workers_are_looked_through_in_pieces)
 {
     Command__Expire body = COMMAND__EXPIRE__INIT;
 
@@ -314,9 +305,8 @@ START_TEST(workers_are_looked_through_in_pieces)
     APPLY(EXPIRE, expire, &body);
     ck_assert_uint_eq(w.result->seq, 0); /* The end. */
 }
-END_TEST
 
-START_TEST(stand_alone_tasks_are_stopped_where_nothing_may_stay)
+TEST(stand_alone_tasks_are_stopped_where_nothing_may_stay)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), tasks[1];
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
@@ -334,15 +324,5 @@ START_TEST(stand_alone_tasks_are_stopped_where_nothing_may_stay)
     ck_assert(!status->desired_stopped);
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
-RUN_TESTS("apply_instance", draining_begins_once_and_ends,
-          the_operator_names_a_worker_and_a_deadline, tasks_of_a_reclaimed_worker_are_interrupted,
-          scaling_in_takes_no_worker_that_has_tasks_or_that_the_operator_drains,
-          a_worker_stays_scaled_in_until_it_is_activated_or_deregistered,
-          a_worker_with_tasks_is_deregistered_by_force_only,
-          only_an_agent_started_anew_makes_a_deregistered_worker_active,
-          a_deregistered_worker_is_forgotten_when_its_agent_is_silent,
-          a_worker_that_was_removed_is_lost_and_never_comes_back,
-          workers_are_looked_through_in_pieces,
-          stand_alone_tasks_are_stopped_where_nothing_may_stay)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -52,7 +52,7 @@ static void create_addressed(const char *definition, const char *arn)
     APPLY(CREATE_SERVICE, create_service, &body);
 }
 
-START_TEST(what_does_not_fit_is_refused_in_ecs_words)
+TEST(what_does_not_fit_is_refused_in_ecs_words)
 {
     const Ecs__NetworkMode__Value awsvpc = ECS__NETWORK_MODE__VALUE__awsvpc;
     const Ecs__NetworkMode__Value host = ECS__NETWORK_MODE__VALUE__host;
@@ -87,9 +87,8 @@ START_TEST(what_does_not_fit_is_refused_in_ecs_words)
     create_balanced("a", "closed", 1, WEB_ARN, -1);
     ck_assert_refused(INVALID, "The container main did not have a container port 80 defined.");
 }
-END_TEST
 
-START_TEST(a_target_group_knows_its_services)
+TEST(a_target_group_knows_its_services)
 {
     furnish();
     create_balanced("a", "web", 0, WEB_ARN, -1);
@@ -101,9 +100,8 @@ START_TEST(a_target_group_knows_its_services)
     delete_service("b", false);
     ck_assert_uint_eq(services_in(WEB_SEQ), 0);
 }
-END_TEST
 
-START_TEST(a_group_that_has_forgotten_its_service_is_found)
+TEST(a_group_that_has_forgotten_its_service_is_found)
 {
     State__TargetGroup *group;
     char *text = NULL;
@@ -118,10 +116,9 @@ START_TEST(a_group_that_has_forgotten_its_service_is_found)
     ck_assert_str_eq(text, "services and target groups do not know each other");
     free(text);
 }
-END_TEST
 
 /* Its tasks still run, and still serve, until others have taken their place. */
-START_TEST(a_group_keeps_the_service_while_old_tasks_are_in_it)
+TEST(a_group_keeps_the_service_while_old_tasks_are_in_it)
 {
     Ecs__LoadBalancer none = ECS__LOAD_BALANCER__INIT, *cleared[] = {&none};
     Command__NoteService note = COMMAND__NOTE_SERVICE__INIT;
@@ -144,9 +141,8 @@ START_TEST(a_group_keeps_the_service_while_old_tasks_are_in_it)
     APPLY(NOTE_SERVICE, note_service, &note);
     ck_assert_uint_eq(services_in(WEB_SEQ), 0);
 }
-END_TEST
 
-START_TEST(the_grace_period_alone_begins_no_deployment)
+TEST(the_grace_period_alone_begins_no_deployment)
 {
     const int grace_s = 30;
     uint64_t service, before;
@@ -162,9 +158,8 @@ START_TEST(the_grace_period_alone_begins_no_deployment)
     ck_assert_refused(INVALID, "Health check grace period is only valid for services configured to "
                                "use load balancers");
 }
-END_TEST
 
-START_TEST(another_group_begins_a_deployment_whose_tasks_are_in_it)
+TEST(another_group_begins_a_deployment_whose_tasks_are_in_it)
 {
     Ecs__LoadBalancer other, *balancers[] = {&other};
     uint64_t service, worker, before;
@@ -189,10 +184,5 @@ START_TEST(another_group_begins_a_deployment_whose_tasks_are_in_it)
     ck_assert_uint_eq(status->targets[0]->group_seq, 3);
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
-RUN_TESTS("apply_load_balancers", what_does_not_fit_is_refused_in_ecs_words,
-          a_target_group_knows_its_services, a_group_that_has_forgotten_its_service_is_found,
-          a_group_keeps_the_service_while_old_tasks_are_in_it,
-          the_grace_period_alone_begins_no_deployment,
-          another_group_begins_a_deployment_whose_tasks_are_in_it)
+SUITE(.set_up = world_open, .tear_down = world_close);

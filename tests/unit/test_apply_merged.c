@@ -53,7 +53,7 @@ static void set_controller(Ecs__DeploymentControllerType__Value type)
 static const char blocked[] = "Both maximumPercent and minimumHealthyPercent cannot be 100 as this "
                               "will block deployments.";
 
-START_TEST(percents_that_would_block_deployments_are_refused_together)
+TEST(percents_that_would_block_deployments_are_refused_together)
 {
     begin(2);
     create_service("web", "web", 1, 1);
@@ -68,9 +68,8 @@ START_TEST(percents_that_would_block_deployments_are_refused_together)
     set_percents(200, 100);
     ck_assert_done();
 }
-END_TEST
 
-START_TEST(who_deploys_a_service_stays)
+TEST(who_deploys_a_service_stays)
 {
     begin(2);
     create_service("web", "web", 1, 1);
@@ -79,9 +78,8 @@ START_TEST(who_deploys_a_service_stays)
     set_controller(ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL);
     ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE);
 }
-END_TEST
 
-START_TEST(at_the_first_level_all_is_as_it_was_released)
+TEST(at_the_first_level_all_is_as_it_was_released)
 {
     begin(1);
     create_service("web", "web", 1, 1);
@@ -90,7 +88,6 @@ START_TEST(at_the_first_level_all_is_as_it_was_released)
     set_controller(ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL);
     ck_assert_done();
 }
-END_TEST
 
 static void register_with_role(const char *role)
 {
@@ -136,7 +133,7 @@ static void make_role(const char *name)
     ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
 }
 
-START_TEST(a_role_that_nobody_has_made_is_told_once)
+TEST(a_role_that_nobody_has_made_is_told_once)
 {
     uint64_t seq;
 
@@ -160,8 +157,5 @@ START_TEST(a_role_that_nobody_has_made_is_told_once)
     update_service("web", -1, "web", false);
     ck_assert_int_eq(events_of(seq), 2);
 }
-END_TEST
 
-RUN_TESTS("merged", percents_that_would_block_deployments_are_refused_together,
-          who_deploys_a_service_stays, at_the_first_level_all_is_as_it_was_released,
-          a_role_that_nobody_has_made_is_told_once)
+SUITE(.set_up = world_open, .tear_down = world_close);

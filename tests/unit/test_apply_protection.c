@@ -35,7 +35,7 @@ static void ck_assert_failed(const char *reason)
     ck_assert_str_eq(w.result->failures[0]->reason, reason);
 }
 
-START_TEST(protection_lasts_two_hours_unless_told_otherwise)
+TEST(protection_lasts_two_hours_unless_told_otherwise)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1);
 
@@ -53,9 +53,8 @@ START_TEST(protection_lasts_two_hours_unless_told_otherwise)
     protect(100, true, 0);
     ck_assert_failed("TASK_NOT_VALID");
 }
-END_TEST
 
-START_TEST(who_holds_up_a_deployment_gets_no_company)
+TEST(who_holds_up_a_deployment_gets_no_company)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), service_seq;
 
@@ -77,7 +76,5 @@ START_TEST(who_holds_up_a_deployment_gets_no_company)
     protect(200, true, 0);
     ck_assert_protected(200, w.now_ms + 7200000);
 }
-END_TEST
 
-RUN_TESTS("apply_protection", protection_lasts_two_hours_unless_told_otherwise,
-          who_holds_up_a_deployment_gets_no_company)
+SUITE(.set_up = world_open, .tear_down = world_close);

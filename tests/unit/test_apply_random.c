@@ -39,7 +39,7 @@ static uint64_t live(const uint8_t *bytes, unsigned *out_done)
     return world_hash();
 }
 
-START_TEST(random_commands_keep_every_count_and_index)
+TEST(random_commands_keep_every_count_and_index)
 {
     uint8_t *bytes = mem_zeroed(1, BYTES);
     unsigned done = 0;
@@ -51,9 +51,8 @@ START_TEST(random_commands_keep_every_count_and_index)
     ck_assert_uint_gt(done, SEEDS * COMMANDS / 8); /* The histories do lead somewhere. */
     free(bytes);
 }
-END_TEST
 
-START_TEST(the_same_history_gives_the_same_tables)
+TEST(the_same_history_gives_the_same_tables)
 {
     uint8_t *bytes = mem_zeroed(1, BYTES);
     unsigned done = 0;
@@ -66,7 +65,5 @@ START_TEST(the_same_history_gives_the_same_tables)
     ck_assert_uint_ne(live(bytes, &done), hash);
     free(bytes);
 }
-END_TEST
 
-RUN_TESTS("apply_random", random_commands_keep_every_count_and_index,
-          the_same_history_gives_the_same_tables)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -41,7 +41,7 @@ static void expect_reason(const char *reason)
 }
 
 /* And nothing else of a task that waits: thousands start at a time. */
-START_TEST(what_a_task_waits_for_is_shown)
+TEST(what_a_task_waits_for_is_shown)
 {
     State__Container container = STATE__CONTAINER__INIT;
 
@@ -60,9 +60,8 @@ START_TEST(what_a_task_waits_for_is_shown)
     expect_reason("");
     ck_assert(!report_as(STATE__TASK_STATE__TASK_PENDING, &container));
 }
-END_TEST
 
-START_TEST(containers_are_shown_as_they_are_now)
+TEST(containers_are_shown_as_they_are_now)
 {
     State__Container container = STATE__CONTAINER__INIT;
     State__TaskStatus *status;
@@ -85,10 +84,9 @@ START_TEST(containers_are_shown_as_they_are_now)
     state__task_status__free_unpacked(status, NULL);
     ck_assert(!report_container(&container));
 }
-END_TEST
 
 /* Its worker's words are cut, and those of the program are whatever that wrote. */
-START_TEST(a_service_s_event_tells_why_a_task_died)
+TEST(a_service_s_event_tells_why_a_task_died)
 {
     Command__TaskReport line = COMMAND__TASK_REPORT__INIT, *lines[] = {&line};
     Command__ReportTasks body = COMMAND__REPORT_TASKS__INIT;
@@ -115,7 +113,5 @@ START_TEST(a_service_s_event_tells_why_a_task_died)
     ck_assert_ptr_nonnull(strstr(event, " stopped: Essential container in task exited (container "
                                         "app, exit code 1: Error: no port)."));
 }
-END_TEST
 
-RUN_TESTS("apply_report", a_service_s_event_tells_why_a_task_died, what_a_task_waits_for_is_shown,
-          containers_are_shown_as_they_are_now)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -86,7 +86,7 @@ static void ck_assert_rollout(uint64_t seq, State__RolloutState state, const cha
     state__deployment__free_unpacked(deployment, NULL);
 }
 
-START_TEST(a_rollout_is_recorded_from_its_beginning_to_its_end)
+TEST(a_rollout_is_recorded_from_its_beginning_to_its_end)
 {
     State__ServiceDeployment *record;
     State__ServiceRevision *revision;
@@ -105,9 +105,8 @@ START_TEST(a_rollout_is_recorded_from_its_beginning_to_its_end)
     ck_assert_str_eq(revision->spec->task_definition, "web:1");
     state__service_revision__free_unpacked(revision, NULL);
 }
-END_TEST
 
-START_TEST(a_rollout_knows_what_ran_when_it_began)
+TEST(a_rollout_knows_what_ran_when_it_began)
 {
     State__ServiceDeployment *record;
 
@@ -118,9 +117,8 @@ START_TEST(a_rollout_knows_what_ran_when_it_began)
     ck_assert_str_eq(record->sources[0]->deployment_id, "ecs-svc/1000000000000000001");
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(an_update_ends_the_rollout_before_it)
+TEST(an_update_ends_the_rollout_before_it)
 {
     begin_second();
     update_service("web", -1, "web:1", false);
@@ -128,9 +126,8 @@ START_TEST(an_update_ends_the_rollout_before_it)
                      "A new service deployment began before this one was complete.");
     ck_assert_course(3, STATE__COURSE__COURSE_IN_PROGRESS, "");
 }
-END_TEST
 
-START_TEST(a_stopped_rollout_goes_back_to_the_last_that_was_completed)
+TEST(a_stopped_rollout_goes_back_to_the_last_that_was_completed)
 {
     State__ServiceDeployment *record;
     State__Service *now;
@@ -160,9 +157,8 @@ START_TEST(a_stopped_rollout_goes_back_to_the_last_that_was_completed)
     ck_assert_course(1, STATE__COURSE__COURSE_SUCCESSFUL, "");
     ck_assert_rollout(1, STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED, "");
 }
-END_TEST
 
-START_TEST(an_aborted_rollout_stays_where_it_is)
+TEST(an_aborted_rollout_stays_where_it_is)
 {
     begin_second();
     stop(SECOND, true);
@@ -172,10 +168,9 @@ START_TEST(an_aborted_rollout_stays_where_it_is)
                       "StopServiceDeployment: stopped by a user.");
     ck_assert_course(2, STATE__COURSE__COURSE_STOPPED, "StopServiceDeployment: stopped by a user.");
 }
-END_TEST
 
 /* The old deployment was drained and forgotten, though the new one never became complete. */
-START_TEST(what_was_forgotten_comes_back_under_its_own_number)
+TEST(what_was_forgotten_comes_back_under_its_own_number)
 {
     begin_second();
     lose_worker(worker);
@@ -186,9 +181,8 @@ START_TEST(what_was_forgotten_comes_back_under_its_own_number)
     stop(SECOND, false);
     ck_assert_uint_eq(primary(), 3);
 }
-END_TEST
 
-START_TEST(only_what_goes_on_can_be_stopped)
+TEST(only_what_goes_on_can_be_stopped)
 {
     begin();
     stop("arn:aws:ecs:r:1:service-deployment/default/web/sd3", false);
@@ -208,9 +202,8 @@ START_TEST(only_what_goes_on_can_be_stopped)
     stop(FIRST, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CONFLICT, "The service deployment is over.");
 }
-END_TEST
 
-START_TEST(a_rollback_is_not_taken_back)
+TEST(a_rollback_is_not_taken_back)
 {
     begin_second();
     stop(SECOND, false);
@@ -223,15 +216,13 @@ START_TEST(a_rollback_is_not_taken_back)
     ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_FAILED,
                      "StopServiceDeployment: stopped by a user.");
 }
-END_TEST
 
-START_TEST(a_deleted_service_ends_its_rollout)
+TEST(a_deleted_service_ends_its_rollout)
 {
     begin_second();
     delete_service("web", true);
     ck_assert_course(2, STATE__COURSE__COURSE_STOPPED, "The service was deleted.");
 }
-END_TEST
 
 static int count_revision(void *context, const State__ServiceRevision *revision)
 {
@@ -247,7 +238,7 @@ static int count_record(void *context, const State__ServiceDeployment *record)
     return 0;
 }
 
-START_TEST(old_ones_are_forgotten_but_for_those_in_use)
+TEST(old_ones_are_forgotten_but_for_those_in_use)
 {
     unsigned revisions = 0, records = 0;
 
@@ -265,10 +256,9 @@ START_TEST(old_ones_are_forgotten_but_for_those_in_use)
     ck_assert_done();
     ck_assert_uint_eq(primary(), 1);
 }
-END_TEST
 
 /* Updates that never became complete leave deployments without a task: they do not pile up. */
-START_TEST(deployments_that_never_had_a_task_are_forgotten_at_the_next)
+TEST(deployments_that_never_had_a_task_are_forgotten_at_the_next)
 {
     State__Deployment *gone;
 
@@ -277,7 +267,6 @@ START_TEST(deployments_that_never_had_a_task_are_forgotten_at_the_next)
         update_service("web", -1, NULL, true);
     ck_assert_int_eq(table_deployment(w.txn, service, 3, &gone), TABLE_ABSENT);
 }
-END_TEST
 
 /* A service of tasks with addresses of their own. */
 static void begin_in(Ecs__NetworkConfiguration *network)
@@ -309,7 +298,7 @@ static void begin_in(Ecs__NetworkConfiguration *network)
     service = w.result->seq;
 }
 
-START_TEST(another_network_is_rolled_out_and_another_count_is_not)
+TEST(another_network_is_rolled_out_and_another_count_is_not)
 {
     Ecs__AwsVpcConfiguration vpc = ECS__AWS_VPC_CONFIGURATION__INIT;
     Ecs__NetworkConfiguration network = ECS__NETWORK_CONFIGURATION__INIT;
@@ -333,9 +322,8 @@ START_TEST(another_network_is_rolled_out_and_another_count_is_not)
     APPLY(UPDATE_SERVICE, update_service, &body);
     ck_assert_uint_eq(primary(), 2); /* It is that already. */
 }
-END_TEST
 
-START_TEST(a_security_group_of_aws_is_said_to_be_the_default_group)
+TEST(a_security_group_of_aws_is_said_to_be_the_default_group)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
@@ -355,14 +343,5 @@ START_TEST(a_security_group_of_aws_is_said_to_be_the_default_group)
                              "so the default group of " VPC_ID " stands for it. Make a group with "
                              "the rules that you mean, and name that.");
 }
-END_TEST
 
-RUN_TESTS("rollout", a_rollout_is_recorded_from_its_beginning_to_its_end,
-          a_rollout_knows_what_ran_when_it_began, an_update_ends_the_rollout_before_it,
-          a_stopped_rollout_goes_back_to_the_last_that_was_completed,
-          an_aborted_rollout_stays_where_it_is, what_was_forgotten_comes_back_under_its_own_number,
-          only_what_goes_on_can_be_stopped, a_rollback_is_not_taken_back,
-          a_deleted_service_ends_its_rollout, old_ones_are_forgotten_but_for_those_in_use,
-          deployments_that_never_had_a_task_are_forgotten_at_the_next,
-          another_network_is_rolled_out_and_another_count_is_not,
-          a_security_group_of_aws_is_said_to_be_the_default_group)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -2,7 +2,7 @@
 #include "server/api/ecs/api.h"
 #include "tests/unit/task_world.h"
 
-START_TEST(run_task_makes_standalone_tasks_and_tells_who_had_no_place)
+TEST(run_task_makes_standalone_tasks_and_tells_who_had_no_place)
 {
     State__Task *task;
 
@@ -21,9 +21,8 @@ START_TEST(run_task_makes_standalone_tasks_and_tells_who_had_no_place)
     ck_assert_uint_eq(task->service_seq, 0);
     state__task__free_unpacked(task, NULL);
 }
-END_TEST
 
-START_TEST(a_token_gets_the_first_answer_again_or_a_conflict)
+TEST(a_token_gets_the_first_answer_again_or_a_conflict)
 {
     furnish(0);
     run_task("token", 1, 1, 2);
@@ -42,9 +41,8 @@ START_TEST(a_token_gets_the_first_answer_again_or_a_conflict)
     run_task("other", 1, 11, 1);
     ck_assert_str_eq(w.result->task_ids[0], id_of(11));
 }
-END_TEST
 
-START_TEST(run_task_is_held_to_its_limits)
+TEST(run_task_is_held_to_its_limits)
 {
     char token[66];
 
@@ -62,7 +60,5 @@ START_TEST(run_task_is_held_to_its_limits)
     run_task(NULL, 1, 2, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLIENT, "TaskDefinition is inactive");
 }
-END_TEST
 
-RUN_TESTS("apply_run_task", run_task_makes_standalone_tasks_and_tells_who_had_no_place,
-          a_token_gets_the_first_answer_again_or_a_conflict, run_task_is_held_to_its_limits)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -89,7 +89,7 @@ static void ck_assert_stage(const char *stage, const char *id, const char *value
     state__secret__free_unpacked(record, NULL);
 }
 
-START_TEST(the_newest_value_is_current_and_the_one_before_previous)
+TEST(the_newest_value_is_current_and_the_one_before_previous)
 {
     create("db", TOKEN "1", "one");
     ck_assert_done();
@@ -104,18 +104,16 @@ START_TEST(the_newest_value_is_current_and_the_one_before_previous)
     ck_assert_stage("AWSCURRENT", "made-by-the-leader", "four");
     ck_assert_stage("AWSPREVIOUS", TOKEN "2", "two");
 }
-END_TEST
 
-START_TEST(a_first_value_is_current_whatever_else_it_is)
+TEST(a_first_value_is_current_whatever_else_it_is)
 {
     create("db", TOKEN "1", NULL);
     put("db", TOKEN "2", "two", "mine");
     ck_assert_stage("AWSCURRENT", TOKEN "2", "two");
     ck_assert_stage("mine", TOKEN "2", "two");
 }
-END_TEST
 
-START_TEST(a_repeated_request_is_answered_again)
+TEST(a_repeated_request_is_answered_again)
 {
     uint8_t answer[256];
     size_t len;
@@ -143,9 +141,8 @@ START_TEST(a_repeated_request_is_answered_again)
                       "You can't use ClientRequestToken " TOKEN
                       "3 because that value is already in use for a version of secret db.");
 }
-END_TEST
 
-START_TEST(a_stage_is_moved_from_where_it_is)
+TEST(a_stage_is_moved_from_where_it_is)
 {
     create("db", TOKEN "1", "one");
     put("db", TOKEN "2", "two", NULL);
@@ -168,9 +165,8 @@ START_TEST(a_stage_is_moved_from_where_it_is)
     move("AWSPREVIOUS", TOKEN "2", NULL);
     ck_assert_done();
 }
-END_TEST
 
-START_TEST(versions_without_a_stage_are_forgotten_the_oldest_first)
+TEST(versions_without_a_stage_are_forgotten_the_oldest_first)
 {
     State__Secret *record;
     State__SecretValue *value;
@@ -189,9 +185,8 @@ START_TEST(versions_without_a_stage_are_forgotten_the_oldest_first)
     ck_assert_int_eq(table_secret_value(w.txn, "db", 3, &value), TABLE_ABSENT);
     state__secret__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(a_deleted_secret_can_be_restored_until_it_is_gone)
+TEST(a_deleted_secret_can_be_restored_until_it_is_gone)
 {
     Secrets__RestoreSecretRequest restore = SECRETS__RESTORE_SECRET_REQUEST__INIT;
     State__Secret *record;
@@ -218,9 +213,8 @@ START_TEST(a_deleted_secret_can_be_restored_until_it_is_gone)
     CHANGE(RESTORE_SECRET, restore_secret, &restore);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, SECRET_NOT_FOUND);
 }
-END_TEST
 
-START_TEST(what_is_deleted_at_once_is_gone_at_once)
+TEST(what_is_deleted_at_once_is_gone_at_once)
 {
     State__SecretValue *value;
 
@@ -235,7 +229,6 @@ START_TEST(what_is_deleted_at_once_is_gone_at_once)
     create("db", TOKEN "2", "two");
     ck_assert_done();
 }
-END_TEST
 
 static const struct {
     const char *id;
@@ -250,7 +243,7 @@ static const struct {
     {"", false},
 };
 
-START_TEST(a_secret_is_found_by_its_name_and_its_arn)
+TEST(a_secret_is_found_by_its_name_and_its_arn)
 {
     create("db", TOKEN "1", "one");
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
@@ -261,11 +254,5 @@ START_TEST(a_secret_is_found_by_its_name_and_its_arn)
             ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, SECRET_NOT_FOUND);
     }
 }
-END_TEST
 
-RUN_TESTS("secrets", the_newest_value_is_current_and_the_one_before_previous,
-          a_first_value_is_current_whatever_else_it_is, a_repeated_request_is_answered_again,
-          a_stage_is_moved_from_where_it_is,
-          versions_without_a_stage_are_forgotten_the_oldest_first,
-          a_deleted_secret_can_be_restored_until_it_is_gone,
-          what_is_deleted_at_once_is_gone_at_once, a_secret_is_found_by_its_name_and_its_arn)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -56,7 +56,7 @@ static unsigned deployments_of(uint64_t service_seq)
     return count;
 }
 
-START_TEST(a_service_begins_with_one_deployment_and_ecs_defaults)
+TEST(a_service_begins_with_one_deployment_and_ecs_defaults)
 {
     State__Service *service;
     State__Deployment *deployment;
@@ -79,9 +79,8 @@ START_TEST(a_service_begins_with_one_deployment_and_ecs_defaults)
     state__deployment__free_unpacked(deployment, NULL);
     state__service__free_unpacked(service, NULL);
 }
-END_TEST
 
-START_TEST(creating_again_is_idempotent_only_with_the_same_content)
+TEST(creating_again_is_idempotent_only_with_the_same_content)
 {
     uint64_t seq;
 
@@ -94,9 +93,8 @@ START_TEST(creating_again_is_idempotent_only_with_the_same_content)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "Creation of service was not idempotent.");
 }
-END_TEST
 
-START_TEST(a_service_needs_an_active_definition_and_a_cluster)
+TEST(a_service_needs_an_active_definition_and_a_cluster)
 {
     create_service("web", "web", 1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND, "Cluster not found.");
@@ -111,9 +109,8 @@ START_TEST(a_service_needs_an_active_definition_and_a_cluster)
     create_service("web", "web", 1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLIENT, "TaskDefinition not found.");
 }
-END_TEST
 
-START_TEST(a_desired_count_is_held_to_its_bounds)
+TEST(a_desired_count_is_held_to_its_bounds)
 {
     furnish();
     create_service("web", "web", -1, 1);
@@ -121,9 +118,8 @@ START_TEST(a_desired_count_is_held_to_its_bounds)
     create_service("web", "web", 5001, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid desired count.");
 }
-END_TEST
 
-START_TEST(scaling_keeps_the_deployment)
+TEST(scaling_keeps_the_deployment)
 {
     uint64_t seq, primary;
 
@@ -140,9 +136,8 @@ START_TEST(scaling_keeps_the_deployment)
     ck_assert_uint_eq(primary_of(seq), primary);
     ck_assert_uint_eq(deployments_of(seq), 1);
 }
-END_TEST
 
-START_TEST(a_new_revision_or_force_makes_a_new_primary)
+TEST(a_new_revision_or_force_makes_a_new_primary)
 {
     State__Deployment *deployment;
     State__Service *service;
@@ -167,9 +162,8 @@ START_TEST(a_new_revision_or_force_makes_a_new_primary)
     ck_assert_uint_gt(primary_of(seq), second);
     ck_assert_uint_eq(deployments_of(seq), 2); /* The first never had a task. */
 }
-END_TEST
 
-START_TEST(drained_deployments_leave_when_the_primary_completes)
+TEST(drained_deployments_leave_when_the_primary_completes)
 {
     State__Deployment *deployment;
     uint64_t seq, first, second;
@@ -194,9 +188,8 @@ START_TEST(drained_deployments_leave_when_the_primary_completes)
     ck_assert_int_eq(deployment->rollout_state, STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
     state__deployment__free_unpacked(deployment, NULL);
 }
-END_TEST
 
-START_TEST(updates_of_what_is_not_there_are_refused)
+TEST(updates_of_what_is_not_there_are_refused)
 {
     furnish();
     update_service("web", 1, NULL, false);
@@ -208,9 +201,8 @@ START_TEST(updates_of_what_is_not_there_are_refused)
     update_service("web", 1, NULL, false);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE, "Service was not ACTIVE.");
 }
-END_TEST
 
-START_TEST(a_scaled_service_is_deleted_only_by_force)
+TEST(a_scaled_service_is_deleted_only_by_force)
 {
     uint64_t seq;
 
@@ -236,9 +228,8 @@ START_TEST(a_scaled_service_is_deleted_only_by_force)
     note(seq, 0, false, true);
     ck_assert_service(seq, STATE__SERVICE_STATUS__SERVICE_INACTIVE, 0, false);
 }
-END_TEST
 
-START_TEST(the_name_of_an_inactive_service_is_free)
+TEST(the_name_of_an_inactive_service_is_free)
 {
     uint64_t seq;
 
@@ -251,7 +242,6 @@ START_TEST(the_name_of_an_inactive_service_is_free)
     ck_assert_uint_gt(create_service("web", "web", 0, 1), seq);
     ck_assert_done();
 }
-END_TEST
 
 static int count_event(void *context, const State__ServiceEvent *event)
 {
@@ -260,7 +250,7 @@ static int count_event(void *context, const State__ServiceEvent *event)
     return 0;
 }
 
-START_TEST(the_newest_hundred_events_are_kept_newest_first)
+TEST(the_newest_hundred_events_are_kept_newest_first)
 {
     State__ServiceEvent event = STATE__SERVICE_EVENT__INIT, *events[] = {&event};
     Command__NoteService body = COMMAND__NOTE_SERVICE__INIT;
@@ -283,7 +273,6 @@ START_TEST(the_newest_hundred_events_are_kept_newest_first)
     ck_assert_uint_eq(count, 100);
     ck_assert_ptr_null(newest_event(body.service_seq + 1));
 }
-END_TEST
 
 static int collect_name(void *context, const State__Service *service)
 {
@@ -294,7 +283,7 @@ static int collect_name(void *context, const State__Service *service)
     return 0;
 }
 
-START_TEST(services_are_walked_by_cluster_or_all)
+TEST(services_are_walked_by_cluster_or_all)
 {
     uint64_t blue = create_cluster("blue"), seq;
     char list[64] = "", rest[64] = "", all[64] = "";
@@ -311,13 +300,5 @@ START_TEST(services_are_walked_by_cluster_or_all)
     ck_assert_int_eq(table_services(w.txn, 0, 0, collect_name, all), 0);
     ck_assert_str_eq(all, " b a");
 }
-END_TEST
 
-RUN_TESTS("apply_service", a_service_begins_with_one_deployment_and_ecs_defaults,
-          creating_again_is_idempotent_only_with_the_same_content,
-          a_service_needs_an_active_definition_and_a_cluster, a_desired_count_is_held_to_its_bounds,
-          scaling_keeps_the_deployment, a_new_revision_or_force_makes_a_new_primary,
-          drained_deployments_leave_when_the_primary_completes,
-          updates_of_what_is_not_there_are_refused, a_scaled_service_is_deleted_only_by_force,
-          the_name_of_an_inactive_service_is_free, the_newest_hundred_events_are_kept_newest_first,
-          services_are_walked_by_cluster_or_all)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -58,7 +58,7 @@ static void ck_assert_course(uint64_t seq, State__Course course)
     state__service_deployment__free_unpacked(record, NULL);
 }
 
-START_TEST(it_begins_beside_what_was_completed_last)
+TEST(it_begins_beside_what_was_completed_last)
 {
     State__ServiceDeployment *record;
 
@@ -72,9 +72,8 @@ START_TEST(it_begins_beside_what_was_completed_last)
     ck_assert_uint_eq(record->shift->n_hooks, 0);
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(a_step_that_was_decided_too_early_is_none)
+TEST(a_step_that_was_decided_too_early_is_none)
 {
     Command__ShiftStep late = COMMAND__SHIFT_STEP__INIT;
     State__ServiceDeployment *record;
@@ -92,9 +91,8 @@ START_TEST(a_step_that_was_decided_too_early_is_none)
     ck_assert_uint_eq(record->shift->production, 0);
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(the_end_completes_the_new_revision)
+TEST(the_end_completes_the_new_revision)
 {
     begin();
     GO(CLEAN_UP, 1000);
@@ -105,7 +103,6 @@ START_TEST(the_end_completes_the_new_revision)
     ck_assert_uint_eq(primary(), 2);
     ck_assert_course(2, STATE__COURSE__COURSE_SUCCESSFUL);
 }
-END_TEST
 
 /* ---- pauses */
 
@@ -122,7 +119,7 @@ static void go_on(const char *id, bool back)
     APPLY(CONTINUE_SERVICE_DEPLOYMENT, continue_service_deployment, &body);
 }
 
-START_TEST(a_pause_is_ended_once)
+TEST(a_pause_is_ended_once)
 {
     State__ServiceDeployment *record;
     const Ecs__DeploymentLifecycleHookDetail *pause;
@@ -145,9 +142,8 @@ START_TEST(a_pause_is_ended_once)
                       "The lifecycle hook does not await an action.");
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(a_pause_that_nobody_ended_says_so)
+TEST(a_pause_that_nobody_ended_says_so)
 {
     State__ServiceDeployment *record;
 
@@ -161,7 +157,6 @@ START_TEST(a_pause_that_nobody_ended_says_so)
     ck_assert_ptr_nonnull(strstr(record->rollback->reason, "lifecycle hook"));
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
 /* ---- other ends */
 
@@ -176,7 +171,7 @@ static void stop(void)
     ck_assert_done();
 }
 
-START_TEST(a_stopped_one_goes_back_by_stages)
+TEST(a_stopped_one_goes_back_by_stages)
 {
     begin();
     GO(BAKE_TIME, 1000);
@@ -192,9 +187,8 @@ START_TEST(a_stopped_one_goes_back_by_stages)
     ck_assert_uint_eq(primary(), 1);
     ck_assert_uint_eq(shifting(), 0);
 }
-END_TEST
 
-START_TEST(one_that_cannot_go_back_either_is_over)
+TEST(one_that_cannot_go_back_either_is_over)
 {
     begin();
     GO(CLEAN_UP, 1000);
@@ -204,9 +198,8 @@ START_TEST(one_that_cannot_go_back_either_is_over)
     ck_assert_course(2, STATE__COURSE__COURSE_ROLLBACK_FAILED);
     ck_assert_uint_eq(shifting(), 0);
 }
-END_TEST
 
-START_TEST(an_update_before_the_end_begins_from_the_old_revision)
+TEST(an_update_before_the_end_begins_from_the_old_revision)
 {
     State__ServiceDeployment *record;
 
@@ -220,9 +213,8 @@ START_TEST(an_update_before_the_end_begins_from_the_old_revision)
     ck_assert_int_eq(record->shift->stage, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(an_update_while_it_cleans_up_begins_from_the_new_revision)
+TEST(an_update_while_it_cleans_up_begins_from_the_new_revision)
 {
     State__ServiceDeployment *record;
 
@@ -234,9 +226,8 @@ START_TEST(an_update_while_it_cleans_up_begins_from_the_new_revision)
     ck_assert_uint_eq(record->shift->source_seq, 2);
     state__service_deployment__free_unpacked(record, NULL);
 }
-END_TEST
 
-START_TEST(it_ends_with_the_service)
+TEST(it_ends_with_the_service)
 {
     begin();
     GO(SCALE_UP, 0);
@@ -245,9 +236,8 @@ START_TEST(it_ends_with_the_service)
     ck_assert_uint_eq(shifting(), 0);
     ck_assert_course(2, STATE__COURSE__COURSE_STOPPED);
 }
-END_TEST
 
-START_TEST(a_daemon_has_no_revision_beside_another)
+TEST(a_daemon_has_no_revision_beside_another)
 {
     Ecs__DeploymentConfiguration configuration = ECS__DEPLOYMENT_CONFIGURATION__INIT;
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
@@ -269,23 +259,5 @@ START_TEST(a_daemon_has_no_revision_beside_another)
         COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
         "The daemon scheduling strategy supports the deployment strategy ROLLING only.");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("apply_shift");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, it_begins_beside_what_was_completed_last);
-    tcase_add_test(tc, a_step_that_was_decided_too_early_is_none);
-    tcase_add_test(tc, the_end_completes_the_new_revision);
-    tcase_add_test(tc, a_pause_is_ended_once);
-    tcase_add_test(tc, a_pause_that_nobody_ended_says_so);
-    tcase_add_test(tc, a_stopped_one_goes_back_by_stages);
-    tcase_add_test(tc, one_that_cannot_go_back_either_is_over);
-    tcase_add_test(tc, an_update_before_the_end_begins_from_the_old_revision);
-    tcase_add_test(tc, an_update_while_it_cleans_up_begins_from_the_new_revision);
-    tcase_add_test(tc, it_ends_with_the_service);
-    tcase_add_test(tc, a_daemon_has_no_revision_beside_another);
-    return run_cases("apply_shift", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

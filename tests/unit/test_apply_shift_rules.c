@@ -154,7 +154,7 @@ static void forward_all(const char *rule, const char *from, const char *to)
     ck_assert_int_eq(table_put_listener(w.txn, forward.listener), 0);
 }
 
-START_TEST(each_deployment_swaps_the_groups)
+TEST(each_deployment_swaps_the_groups)
 {
     ck_assert_uint_eq(begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
     ck_assert_shares(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
@@ -168,9 +168,8 @@ START_TEST(each_deployment_swaps_the_groups)
     GO(CLEAN_UP, ALL);
     ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
-END_TEST
 
-START_TEST(weights_follow_each_step)
+TEST(weights_follow_each_step)
 {
     begin(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
@@ -189,9 +188,8 @@ START_TEST(weights_follow_each_step)
     ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
     ck_assert_shares(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
 }
-END_TEST
 
-START_TEST(the_next_one_begins_where_requests_go_again)
+TEST(the_next_one_begins_where_requests_go_again)
 {
     begin(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
@@ -202,7 +200,6 @@ START_TEST(the_next_one_begins_where_requests_go_again)
     ck_assert_shares(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
 }
-END_TEST
 
 /* ---- after a deployment that is not complete */
 
@@ -244,7 +241,7 @@ static void begin_shifting(uint32_t production)
     GO(PRODUCTION_TRAFFIC_SHIFT, production);
 }
 
-START_TEST(an_unfinished_deployment_that_serves_is_blue)
+TEST(an_unfinished_deployment_that_serves_is_blue)
 {
     begin_rolling();
     update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__LINEAR);
@@ -257,9 +254,8 @@ START_TEST(an_unfinished_deployment_that_serves_is_blue)
     BACK(CLEAN_UP, 0);
     ck_assert_uint_eq(primary(), 1);
 }
-END_TEST
 
-START_TEST(of_several_unfinished_ones_that_with_most_tasks_is_blue)
+TEST(of_several_unfinished_ones_that_with_most_tasks_is_blue)
 {
     begin_rolling();
     update(NULL);
@@ -271,9 +267,8 @@ START_TEST(of_several_unfinished_ones_that_with_most_tasks_is_blue)
     update_by(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
 }
-END_TEST
 
-START_TEST(a_completed_deployment_is_blue_while_it_has_a_task)
+TEST(a_completed_deployment_is_blue_while_it_has_a_task)
 {
     begin_rolling();
     note(NULL, 1);
@@ -286,9 +281,8 @@ START_TEST(a_completed_deployment_is_blue_while_it_has_a_task)
     update(NULL);
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
 }
-END_TEST
 
-START_TEST(a_first_shift_keeps_the_traffic_that_it_has)
+TEST(a_first_shift_keeps_the_traffic_that_it_has)
 {
     begin_shifting(ALL);
     update(NULL);
@@ -298,9 +292,8 @@ START_TEST(a_first_shift_keeps_the_traffic_that_it_has)
     GO(CLEAN_UP, ALL);
     ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
-END_TEST
 
-START_TEST(a_rolling_deployment_follows_a_first_shift_into_its_group)
+TEST(a_rolling_deployment_follows_a_first_shift_into_its_group)
 {
     struct wanted wanted;
 
@@ -314,17 +307,15 @@ START_TEST(a_rolling_deployment_follows_a_first_shift_into_its_group)
     ck_assert_shares(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
 }
-END_TEST
 
-START_TEST(tasks_to_which_no_rule_forwards_are_not_blue)
+TEST(tasks_to_which_no_rule_forwards_are_not_blue)
 {
     begin_shifting(0);
     update(NULL);
     ck_assert_source(0, STATE__SHIFT_STAGE__SHIFT_RECONCILE_SERVICE);
 }
-END_TEST
 
-START_TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
+TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
 {
     begin(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     update(NULL);
@@ -336,7 +327,6 @@ START_TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
     ck_assert_shares(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
 }
-END_TEST
 
 /* ---- somebody else */
 
@@ -349,7 +339,7 @@ static void ck_assert_stage(State__ShiftStage stage, bool is_held)
     state__service_deployment__free_unpacked(record, NULL);
 }
 
-START_TEST(what_somebody_else_has_changed_stays_and_stops_the_deployment)
+TEST(what_somebody_else_has_changed_stays_and_stops_the_deployment)
 {
     State__Service *record;
     uint64_t told;
@@ -376,9 +366,8 @@ START_TEST(what_somebody_else_has_changed_stays_and_stops_the_deployment)
     BACK(CLEAN_UP, 0); /* That is how it is already. */
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_CLEAN_UP, false);
 }
-END_TEST
 
-START_TEST(a_rule_that_is_gone_stops_it)
+TEST(a_rule_that_is_gone_stops_it)
 {
     scope(forward_fini) struct forward forward = {0};
 
@@ -392,11 +381,10 @@ START_TEST(a_rule_that_is_gone_stops_it)
     GO(SCALE_UP, 0);
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_SCALE_UP, false);
 }
-END_TEST
 
 /* ---- other strategies */
 
-START_TEST(a_rolling_deployment_stays_in_its_group)
+TEST(a_rolling_deployment_stays_in_its_group)
 {
     struct wanted wanted;
 
@@ -414,9 +402,8 @@ START_TEST(a_rolling_deployment_stays_in_its_group)
     ck_assert_done();
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
 }
-END_TEST
 
-START_TEST(a_rolling_service_begins_to_shift_from_its_group)
+TEST(a_rolling_service_begins_to_shift_from_its_group)
 {
     struct wanted wanted;
 
@@ -431,11 +418,10 @@ START_TEST(a_rolling_service_begins_to_shift_from_its_group)
     GO(SCALE_UP, 0);
     ck_assert_shares(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
 }
-END_TEST
 
 /* ---- refusals */
 
-START_TEST(what_cannot_shift_is_refused_in_ecs_words)
+TEST(what_cannot_shift_is_refused_in_ecs_words)
 {
     struct wanted wanted;
 
@@ -468,17 +454,5 @@ START_TEST(what_cannot_shift_is_refused_in_ecs_words)
                                                      "with the bridge network mode specified in "
                                                      "the task definition.");
 }
-END_TEST
 
-RUN_TESTS("apply_shift_rules", each_deployment_swaps_the_groups, weights_follow_each_step,
-          the_next_one_begins_where_requests_go_again, an_unfinished_deployment_that_serves_is_blue,
-          of_several_unfinished_ones_that_with_most_tasks_is_blue,
-          a_completed_deployment_is_blue_while_it_has_a_task,
-          a_first_shift_keeps_the_traffic_that_it_has,
-          a_rolling_deployment_follows_a_first_shift_into_its_group,
-          tasks_to_which_no_rule_forwards_are_not_blue,
-          traffic_does_not_go_back_to_a_revision_without_tasks,
-          what_somebody_else_has_changed_stays_and_stops_the_deployment,
-          a_rule_that_is_gone_stops_it, a_rolling_deployment_stays_in_its_group,
-          a_rolling_service_begins_to_shift_from_its_group,
-          what_cannot_shift_is_refused_in_ecs_words)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -51,7 +51,7 @@ static uint32_t failures(void)
     return count;
 }
 
-START_TEST(a_task_that_runs_is_a_target_at_its_port_of_the_machine)
+TEST(a_task_that_runs_is_a_target_at_its_port_of_the_machine)
 {
     State__TaskStatus *status;
 
@@ -66,9 +66,8 @@ START_TEST(a_task_that_runs_is_a_target_at_its_port_of_the_machine)
     ck_assert_event(service, "(service web) registered 1 targets in (target-group " WEB_ARN ")");
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
-START_TEST(one_with_an_address_of_its_own_is_reached_there)
+TEST(one_with_an_address_of_its_own_is_reached_there)
 {
     State__TaskStatus *status;
 
@@ -80,9 +79,8 @@ START_TEST(one_with_an_address_of_its_own_is_reached_there)
     ck_assert_uint_eq(status->targets[0]->port, 80);
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
-START_TEST(its_targets_drain_before_its_worker_hears_of_the_stop)
+TEST(its_targets_drain_before_its_worker_hears_of_the_stop)
 {
     furnish("60", -1, 1);
     w.now_ms += 1000;
@@ -96,9 +94,8 @@ START_TEST(its_targets_drain_before_its_worker_hears_of_the_stop)
     judge(WEB_SEQ, 1, 0, NULL, true); /* Said twice. */
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
-START_TEST(a_task_in_two_groups_drains_in_both)
+TEST(a_task_in_two_groups_drains_in_both)
 {
     Ecs__LoadBalancer both[2], *balancers[] = {&both[0], &both[1]};
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
@@ -125,9 +122,8 @@ START_TEST(a_task_in_two_groups_drains_in_both)
     ck_assert_drains(1, DEACTIVATING, 0);
     ck_assert(change_of(1)->is_order);
 }
-END_TEST
 
-START_TEST(a_task_of_a_task_set_is_in_the_group_of_that)
+TEST(a_task_of_a_task_set_is_in_the_group_of_that)
 {
     Ecs__DeploymentController external = ECS__DEPLOYMENT_CONTROLLER__INIT;
     Ecs__CreateServiceRequest asked = ECS__CREATE_SERVICE_REQUEST__INIT;
@@ -167,9 +163,8 @@ START_TEST(a_task_of_a_task_set_is_in_the_group_of_that)
     ck_assert_event(seq, "(service sets, taskSet ecs-svc/1000000000000000004) has begun draining "
                          "connections on 1 tasks.");
 }
-END_TEST
 
-START_TEST(asking_again_does_not_shorten_it)
+TEST(asking_again_does_not_shorten_it)
 {
     furnish("60", -1, 1);
     stop_task(id_of(1), "enough");
@@ -177,9 +172,8 @@ START_TEST(asking_again_does_not_shorten_it)
     stop_task(id_of(1), "at once");
     ck_assert_drains(1, DEACTIVATING, w.now_ms + 59000);
 }
-END_TEST
 
-START_TEST(all_that_the_scheduler_stops_together_is_told_once)
+TEST(all_that_the_scheduler_stops_together_is_told_once)
 {
     uint64_t seqs[3];
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
@@ -194,9 +188,8 @@ START_TEST(all_that_the_scheduler_stops_together_is_told_once)
     ck_assert_drains(3, DEACTIVATING, w.now_ms + 300000);
     ck_assert_event(service, "(service web) has begun draining connections on 3 tasks.");
 }
-END_TEST
 
-START_TEST(without_a_delay_nothing_drains)
+TEST(without_a_delay_nothing_drains)
 {
     furnish("0", -1, 1);
     stop_task(id_of(1), "enough");
@@ -204,9 +197,8 @@ START_TEST(without_a_delay_nothing_drains)
     ck_assert(change_of(1)->is_order);
     ck_assert_event(service, "(service web) deregistered 1 targets in (target-group " WEB_ARN ")");
 }
-END_TEST
 
-START_TEST(a_task_that_ends_by_itself_drains_nothing)
+TEST(a_task_that_ends_by_itself_drains_nothing)
 {
     furnish(NULL, -1, 2);
     report(worker, 1, STOPPED, 0, 0, "exit");
@@ -215,17 +207,15 @@ START_TEST(a_task_that_ends_by_itself_drains_nothing)
     report(worker, 2, STOPPED, 0, 0, "exit"); /* While it drains. */
     ck_assert_drains(2, STOPPED, 0);
 }
-END_TEST
 
-START_TEST(tasks_of_a_lost_worker_drain_nothing)
+TEST(tasks_of_a_lost_worker_drain_nothing)
 {
     furnish(NULL, -1, 1);
     lose_worker(worker);
     ck_assert_drains(1, STOPPED, 0);
 }
-END_TEST
 
-START_TEST(a_task_that_does_not_run_yet_drains_nothing)
+TEST(a_task_that_does_not_run_yet_drains_nothing)
 {
     furnish(NULL, -1, 0);
     place_tasks(service, primary_of(service), 1, 1, worker);
@@ -235,7 +225,6 @@ START_TEST(a_task_that_does_not_run_yet_drains_nothing)
     ck_assert_drains(1, RUNNING, 0);
     ck_assert_int_eq(change_of(1)->targets, STATE__HEALTH_STATE__HEALTH_NONE);
 }
-END_TEST
 
 /* drain_ms 0: it has no deadline. */
 static void drain_worker(uint64_t drain_ms)
@@ -253,7 +242,7 @@ static void drain_worker(uint64_t drain_ms)
     ck_assert_done();
 }
 
-START_TEST(a_workers_deadline_bounds_it)
+TEST(a_workers_deadline_bounds_it)
 {
     uint64_t begun_ms;
 
@@ -266,7 +255,6 @@ START_TEST(a_workers_deadline_bounds_it)
     stop_task(id_of(2), "enough");
     ck_assert_drains(2, DEACTIVATING, begun_ms + 20000);
 }
-END_TEST
 
 static void set_zone(State__ZoneStatus status)
 {
@@ -278,7 +266,7 @@ static void set_zone(State__ZoneStatus status)
     ck_assert_done();
 }
 
-START_TEST(a_fenced_zone_waits_for_nothing)
+TEST(a_fenced_zone_waits_for_nothing)
 {
     furnish(NULL, -1, 2);
     stop_task(id_of(1), "enough");
@@ -288,9 +276,8 @@ START_TEST(a_fenced_zone_waits_for_nothing)
     stop_task(id_of(2), "enough");
     ck_assert_drains(2, RUNNING, 0);
 }
-END_TEST
 
-START_TEST(an_unhealthy_target_is_told_and_counts_as_a_failure_once)
+TEST(an_unhealthy_target_is_told_and_counts_as_a_failure_once)
 {
     furnish(NULL, -1, 1);
     judge(WEB_SEQ, 1, HEALTHY, "", false);
@@ -310,7 +297,6 @@ START_TEST(an_unhealthy_target_is_told_and_counts_as_a_failure_once)
     judge(WEB_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
     ck_assert_uint_eq(failures(), 2);
 }
-END_TEST
 
 static void move_task(unsigned task)
 {
@@ -324,7 +310,7 @@ static void move_task(unsigned task)
     ck_assert_done();
 }
 
-START_TEST(within_its_grace_period_it_counts_only_when_it_is_replaced_later)
+TEST(within_its_grace_period_it_counts_only_when_it_is_replaced_later)
 {
     furnish(NULL, 30, 1);
     w.now_ms += 29000;
@@ -334,9 +320,8 @@ START_TEST(within_its_grace_period_it_counts_only_when_it_is_replaced_later)
     move_task(1);
     ck_assert_uint_eq(failures(), 1);
 }
-END_TEST
 
-START_TEST(a_task_that_is_stopped_as_unhealthy_says_so)
+TEST(a_task_that_is_stopped_as_unhealthy_says_so)
 {
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
     State__TaskStatus *status;
@@ -355,9 +340,8 @@ START_TEST(a_task_that_is_stopped_as_unhealthy_says_so)
                      "Task failed ELB health checks in (target-group " WEB_ARN ")");
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
-START_TEST(verdicts_on_what_is_no_target_change_nothing)
+TEST(verdicts_on_what_is_no_target_change_nothing)
 {
     furnish(NULL, -1, 1);
     judge(API_SEQ, 1, UNHEALTHY, "Target.Timeout", false);
@@ -367,7 +351,6 @@ START_TEST(verdicts_on_what_is_no_target_change_nothing)
     judge(WEB_SEQ, 1, 99, "Target.Timeout", false);
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
 static void judge_registered(uint64_t number, State__HealthState state, bool drained)
 {
@@ -386,7 +369,7 @@ static void judge_registered(uint64_t number, State__HealthState state, bool dra
     ck_assert_done();
 }
 
-START_TEST(targets_by_hand_are_judged_and_go_when_they_have_drained)
+TEST(targets_by_hand_are_judged_and_go_when_they_have_drained)
 {
     State__Target targets[2], *pointers[] = {&targets[0], &targets[1]};
     State__TargetGroup *group;
@@ -414,17 +397,5 @@ START_TEST(targets_by_hand_are_judged_and_go_when_they_have_drained)
     ck_assert_int_eq(group->targets[0]->health->state, HEALTHY);
     state__target_group__free_unpacked(group, NULL);
 }
-END_TEST
 
-RUN_TESTS("apply_targets", a_task_that_runs_is_a_target_at_its_port_of_the_machine,
-          one_with_an_address_of_its_own_is_reached_there,
-          its_targets_drain_before_its_worker_hears_of_the_stop,
-          a_task_in_two_groups_drains_in_both, a_task_of_a_task_set_is_in_the_group_of_that,
-          asking_again_does_not_shorten_it, all_that_the_scheduler_stops_together_is_told_once,
-          without_a_delay_nothing_drains, a_task_that_ends_by_itself_drains_nothing,
-          tasks_of_a_lost_worker_drain_nothing, a_task_that_does_not_run_yet_drains_nothing,
-          a_workers_deadline_bounds_it, a_fenced_zone_waits_for_nothing,
-          an_unhealthy_target_is_told_and_counts_as_a_failure_once,
-          within_its_grace_period_it_counts_only_when_it_is_replaced_later,
-          a_task_that_is_stopped_as_unhealthy_says_so, verdicts_on_what_is_no_target_change_nothing,
-          targets_by_hand_are_judged_and_go_when_they_have_drained)
+SUITE(.set_up = world_open, .tear_down = world_close);

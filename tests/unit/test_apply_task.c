@@ -19,7 +19,7 @@ static int collect_seq(void *context, struct txn *txn, uint64_t seq)
     return 0;
 }
 
-START_TEST(a_task_runs_and_its_worker_cannot_move_it_left)
+TEST(a_task_runs_and_its_worker_cannot_move_it_left)
 {
     State__TaskStatus *status;
 
@@ -37,9 +37,8 @@ START_TEST(a_task_runs_and_its_worker_cannot_move_it_left)
     ck_assert_uint_eq(w.changes.count, 0);
     ck_assert_deployment(1, 0, 0, 0);
 }
-END_TEST
 
-START_TEST(reports_of_another_session_or_worker_change_nothing)
+TEST(reports_of_another_session_or_worker_change_nothing)
 {
     uint64_t other;
 
@@ -54,9 +53,8 @@ START_TEST(reports_of_another_session_or_worker_change_nothing)
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "stale session");
 }
-END_TEST
 
-START_TEST(a_failed_start_is_told_and_backs_off)
+TEST(a_failed_start_is_told_and_backs_off)
 {
     static const uint64_t back_off_ms[] = {1000, 2000, 4000, 8000};
     State__Deployment *deployment;
@@ -82,9 +80,8 @@ START_TEST(a_failed_start_is_told_and_backs_off)
     ck_assert_stopped(4, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
                       "no such command: sreve");
 }
-END_TEST
 
-START_TEST(back_off_has_an_end)
+TEST(back_off_has_an_end)
 {
     State__Deployment *deployment;
 
@@ -97,9 +94,8 @@ START_TEST(back_off_has_an_end)
     ck_assert_uint_eq(deployment->start_after_ms, w.now_ms + 15 * 60 * 1000);
     state__deployment__free_unpacked(deployment, NULL);
 }
-END_TEST
 
-START_TEST(a_task_that_ran_a_while_resets_the_back_off)
+TEST(a_task_that_ran_a_while_resets_the_back_off)
 {
     static const struct {
         const char *why;
@@ -133,9 +129,8 @@ START_TEST(a_task_that_ran_a_while_resets_the_back_off)
                                  "exit 1.");
     }
 }
-END_TEST
 
-START_TEST(a_task_the_user_stops_is_no_failure)
+TEST(a_task_the_user_stops_is_no_failure)
 {
     furnish(0);
     place_tasks(service, primary, 1, 1, worker);
@@ -155,9 +150,8 @@ START_TEST(a_task_the_user_stops_is_no_failure)
     ck_assert_done();
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
-START_TEST(a_task_that_stops_by_itself_is_meant_to_stop_from_then_on)
+TEST(a_task_that_stops_by_itself_is_meant_to_stop_from_then_on)
 {
     furnish(0);
     place_tasks(service, primary, 1, 1, worker);
@@ -168,9 +162,8 @@ START_TEST(a_task_that_stops_by_itself_is_meant_to_stop_from_then_on)
     ck_assert_deployment(0, 0, 0, 1);
     ck_assert_stopped(1, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED, "exit 1");
 }
-END_TEST
 
-START_TEST(unknown_tasks_are_not_stopped)
+TEST(unknown_tasks_are_not_stopped)
 {
     static const char *const names[] = {"00000000000000000000000000000009", "nonsense", "", NULL};
 
@@ -181,9 +174,8 @@ START_TEST(unknown_tasks_are_not_stopped)
                           "The referenced task was not found.");
     }
 }
-END_TEST
 
-START_TEST(the_scheduler_stops_tasks_of_its_service_once)
+TEST(the_scheduler_stops_tasks_of_its_service_once)
 {
     Command__StopTasks body = COMMAND__STOP_TASKS__INIT;
     uint64_t seqs[4];
@@ -209,9 +201,8 @@ START_TEST(the_scheduler_stops_tasks_of_its_service_once)
     APPLY(STOP_TASKS, stop_tasks, &body);
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
-START_TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
+TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them)
 {
     State__WorkerUsage *usage;
     State__TaskStatus *status;
@@ -242,9 +233,8 @@ START_TEST(a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_the
     place_tasks(service, primary, 10, 8, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 8); /* Its new size counts. */
 }
-END_TEST
 
-START_TEST(a_worker_that_registered_anew_is_not_lost)
+TEST(a_worker_that_registered_anew_is_not_lost)
 {
     Command__LoseWorkers body = COMMAND__LOSE_WORKERS__INIT;
     uint64_t old_session = 1;
@@ -264,9 +254,8 @@ START_TEST(a_worker_that_registered_anew_is_not_lost)
     APPLY(LOSE_WORKERS, lose_workers, &body);
     ck_assert_ptr_nonnull(w.result->problem);
 }
-END_TEST
 
-START_TEST(reports_of_several_workers_are_taken_but_for_a_stale_one)
+TEST(reports_of_several_workers_are_taken_but_for_a_stale_one)
 {
     uint64_t worker_seqs[] = {0, 0, 99};
     Command__TaskReport lines[3], *pointers[3];
@@ -299,7 +288,6 @@ START_TEST(reports_of_several_workers_are_taken_but_for_a_stale_one)
     ck_assert_uint_eq(w.result->refused_worker_seqs[1], 99);
     ck_assert_deployment(1, 1, 0, 0);
 }
-END_TEST
 
 static const struct change *change_of_task(void)
 {
@@ -310,7 +298,7 @@ static const struct change *change_of_task(void)
 }
 
 /* Who follows takes the facts from the change. */
-START_TEST(a_change_says_what_became_of_the_task)
+TEST(a_change_says_what_became_of_the_task)
 {
     const struct change *change;
 
@@ -329,9 +317,8 @@ START_TEST(a_change_says_what_became_of_the_task)
     ck_assert_int_eq(change_of_task()->task.state, STATE__TASK_STATE__TASK_RUNNING);
     ck_assert(!change_of_task()->task.is_order);
 }
-END_TEST
 
-START_TEST(containers_are_kept_within_bounds)
+TEST(containers_are_kept_within_bounds)
 {
     enum { COUNT = 12, LONG = 5000 };
     State__Container containers[COUNT], *pointers[COUNT];
@@ -368,9 +355,8 @@ START_TEST(containers_are_kept_within_bounds)
     state__task_status__free_unpacked(status, NULL);
     free(text);
 }
-END_TEST
 
-START_TEST(what_ended_before_a_time_is_forgotten_the_oldest_first)
+TEST(what_ended_before_a_time_is_forgotten_the_oldest_first)
 {
     uint64_t seq, left;
 
@@ -390,9 +376,8 @@ START_TEST(what_ended_before_a_time_is_forgotten_the_oldest_first)
     run_task("token", 2, 21, 1);
     ck_assert_done(); /* Its token is forgotten, too. */
 }
-END_TEST
 
-START_TEST(tasks_are_walked_by_desire)
+TEST(tasks_are_walked_by_desire)
 {
     unsigned run = 0, stop = 0, all = 0, rest = 0;
     uint64_t cluster;
@@ -412,16 +397,5 @@ START_TEST(tasks_are_walked_by_desire)
     ck_assert_int_eq(table_all_tasks(w.txn, UINT64_MAX, collect_seq, &rest), 0);
     ck_assert_uint_eq(rest, 2);
 }
-END_TEST
 
-RUN_TESTS("apply_task", a_task_runs_and_its_worker_cannot_move_it_left,
-          reports_of_another_session_or_worker_change_nothing, a_failed_start_is_told_and_backs_off,
-          back_off_has_an_end, a_task_that_ran_a_while_resets_the_back_off,
-          a_task_the_user_stops_is_no_failure,
-          a_task_that_stops_by_itself_is_meant_to_stop_from_then_on, unknown_tasks_are_not_stopped,
-          the_scheduler_stops_tasks_of_its_service_once,
-          a_lost_worker_frees_its_tasks_and_a_returning_one_does_not_revive_them,
-          a_worker_that_registered_anew_is_not_lost, containers_are_kept_within_bounds,
-          reports_of_several_workers_are_taken_but_for_a_stale_one,
-          a_change_says_what_became_of_the_task,
-          what_ended_before_a_time_is_forgotten_the_oldest_first, tasks_are_walked_by_desire)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -1,7 +1,7 @@
 /* Tasks: what is placed where, and what it takes there. */
 #include "tests/unit/task_world.h"
 
-START_TEST(a_placed_task_is_pending_counted_and_told)
+TEST(a_placed_task_is_pending_counted_and_told)
 {
     State__TaskStatus *status;
     State__WorkerUsage *usage;
@@ -31,18 +31,16 @@ START_TEST(a_placed_task_is_pending_counted_and_told)
     state__worker_usage__free_unpacked(usage, NULL);
     ck_assert_deployment(0, 1, 0, 0);
 }
-END_TEST
 
-START_TEST(what_does_not_fit_is_skipped_within_one_command)
+TEST(what_does_not_fit_is_skipped_within_one_command)
 {
     furnish(0);
     place_tasks(service, primary, 1, 6, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 4);
     ck_assert_deployment(0, 4, 0, 0);
 }
-END_TEST
 
-START_TEST(room_is_counted_to_the_last_unit)
+TEST(room_is_counted_to_the_last_unit)
 {
     static const struct {
         const char *why;
@@ -68,7 +66,6 @@ START_TEST(room_is_counted_to_the_last_unit)
         ck_assert_msg(w.result->n_task_ids == cases[i].placed, "%s", cases[i].why);
     }
 }
-END_TEST
 
 static void register_gpu_definition(const char *value)
 {
@@ -119,7 +116,7 @@ static uint32_t pieces_taken(void)
     return count;
 }
 
-START_TEST(gpus_are_taken_by_the_piece_and_given_back)
+TEST(gpus_are_taken_by_the_piece_and_given_back)
 {
     register_gpu_definition("2");
     worker = register_worker_with("GPU", 5);
@@ -132,9 +129,8 @@ START_TEST(gpus_are_taken_by_the_piece_and_given_back)
     report(worker, 2, STATE__TASK_STATE__TASK_STOPPED, 1, 1, "");
     ck_assert_uint_eq(pieces_taken(), 0);
 }
-END_TEST
 
-START_TEST(addresses_are_counted_where_the_worker_counts_them)
+TEST(addresses_are_counted_where_the_worker_counts_them)
 {
     register_definition("web", 1, 1, 0);
     worker = register_worker(2, "", 1024, 1024, 1);
@@ -149,24 +145,21 @@ START_TEST(addresses_are_counted_where_the_worker_counts_them)
     report(worker, 4, STATE__TASK_STATE__TASK_STOPPED, 1, 1, "");
     ck_assert_uint_eq(pieces_taken(), 1);
 }
-END_TEST
 
-START_TEST(a_number_of_gpus_that_is_none_is_refused)
+TEST(a_number_of_gpus_that_is_none_is_refused)
 {
     register_gpu_definition("many");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLIENT, "Invalid resourceRequirements.");
 }
-END_TEST
 
-START_TEST(a_fixed_port_is_taken_once)
+TEST(a_fixed_port_is_taken_once)
 {
     furnish(8080);
     place_tasks(service, primary, 1, 3, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 1);
 }
-END_TEST
 
-START_TEST(placements_that_make_no_sense_are_skipped)
+TEST(placements_that_make_no_sense_are_skipped)
 {
     uint64_t elsewhere;
 
@@ -189,11 +182,5 @@ START_TEST(placements_that_make_no_sense_are_skipped)
     place_tasks(service, primary, 2, 1, worker);
     ck_assert_uint_eq(w.result->n_task_ids, 0);
 }
-END_TEST
 
-RUN_TESTS("apply_task_place", a_placed_task_is_pending_counted_and_told,
-          what_does_not_fit_is_skipped_within_one_command, room_is_counted_to_the_last_unit,
-          gpus_are_taken_by_the_piece_and_given_back,
-          addresses_are_counted_where_the_worker_counts_them,
-          a_number_of_gpus_that_is_none_is_refused, a_fixed_port_is_taken_once,
-          placements_that_make_no_sense_are_skipped)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -141,15 +141,14 @@ static uint64_t primary_seq(void)
 
 /* ---- what holds */
 
-START_TEST(an_external_service_begins_with_nothing_to_run)
+TEST(an_external_service_begins_with_nothing_to_run)
 {
     furnish();
     ck_assert_uint_eq(look_for(FIRST).count, 0);
     ck_assert_uint_eq(primary_seq(), 0);
 }
-END_TEST
 
-START_TEST(a_task_set_has_its_share_and_keeps_what_was_asked_for)
+TEST(a_task_set_has_its_share_and_keeps_what_was_asked_for)
 {
     State__ServiceRevision *revision;
     struct found found;
@@ -173,9 +172,8 @@ START_TEST(a_task_set_has_its_share_and_keeps_what_was_asked_for)
     ck_assert_done();
     ck_assert_uint_eq(look_for(FIRST).set.scale_permyriad, 5000);
 }
-END_TEST
 
-START_TEST(a_client_token_makes_one_task_set)
+TEST(a_client_token_makes_one_task_set)
 {
     furnish();
     create_set("web", FIRST, 100, "token");
@@ -190,9 +188,8 @@ START_TEST(a_client_token_makes_one_task_set)
     ck_assert_done();
     ck_assert_str_eq(w.result->name, SECOND);
 }
-END_TEST
 
-START_TEST(a_service_has_five_at_most)
+TEST(a_service_has_five_at_most)
 {
     char id[32];
 
@@ -207,9 +204,8 @@ START_TEST(a_service_has_five_at_most)
                       "5 deployments exist on the service. Unable to create new TaskSet since this "
                       "exceeds the maximum limit.");
 }
-END_TEST
 
-START_TEST(only_external_services_have_them)
+TEST(only_external_services_have_them)
 {
     furnish();
     create_service("rolling", "web", 1, 1);
@@ -221,9 +217,8 @@ START_TEST(only_external_services_have_them)
     create_set("nobody", FIRST, 100, NULL);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND, "Service not found.");
 }
-END_TEST
 
-START_TEST(one_that_is_not_there_is_not_found)
+TEST(one_that_is_not_there_is_not_found)
 {
     furnish();
     create_set("web", FIRST, 100, NULL);
@@ -238,9 +233,8 @@ START_TEST(one_that_is_not_there_is_not_found)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid task set identifier.");
     ck_assert_uint_eq(primary_seq(), look_for(FIRST).set.seq);
 }
-END_TEST
 
-START_TEST(what_runs_is_not_deleted_without_force)
+TEST(what_runs_is_not_deleted_without_force)
 {
     furnish();
     create_set("web", FIRST, 100, NULL);
@@ -256,9 +250,8 @@ START_TEST(what_runs_is_not_deleted_without_force)
     ck_assert_done();
     ck_assert_uint_eq(primary_seq(), 0);
 }
-END_TEST
 
-START_TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
+TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
 {
     uint64_t seq;
 
@@ -282,9 +275,8 @@ START_TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
     ck_assert_uint_eq(look_for(FIRST).count, 0);
     note_drained(seq);
 }
-END_TEST
 
-START_TEST(the_service_itself_rolls_nothing_out)
+TEST(the_service_itself_rolls_nothing_out)
 {
     furnish();
     update_service("web", 5, NULL, false);
@@ -298,9 +290,8 @@ START_TEST(the_service_itself_rolls_nothing_out)
         COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
         "Unable to update deployments on services with an EXTERNAL deployment controller.");
 }
-END_TEST
 
-START_TEST(no_breaker_stops_a_task_set)
+TEST(no_breaker_stops_a_task_set)
 {
     Ecs__DeploymentCircuitBreaker breaker = ECS__DEPLOYMENT_CIRCUIT_BREAKER__INIT;
     Ecs__DeploymentConfiguration configuration = ECS__DEPLOYMENT_CONFIGURATION__INIT;
@@ -327,9 +318,8 @@ START_TEST(no_breaker_stops_a_task_set)
     ck_assert_uint_eq(found.set.failed_tasks, 10);
     ck_assert_int_eq(found.set.rollout_state, STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS);
 }
-END_TEST
 
-START_TEST(a_service_is_deleted_with_its_task_sets)
+TEST(a_service_is_deleted_with_its_task_sets)
 {
     State__Service *record;
 
@@ -344,9 +334,8 @@ START_TEST(a_service_is_deleted_with_its_task_sets)
     create_set("web", SECOND, 100, NULL);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_ACTIVE, "Service was not ACTIVE.");
 }
-END_TEST
 
-START_TEST(a_scale_is_kept_to_its_last_digit)
+TEST(a_scale_is_kept_to_its_last_digit)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
@@ -360,24 +349,5 @@ START_TEST(a_scale_is_kept_to_its_last_digit)
     scale_set(FIRST, 0.001);
     ck_assert_double_eq(look_for(FIRST).set.scale_percent, 0.001);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("apply_task_set");
-
-    tcase_add_checked_fixture(tc, world_open, world_close);
-    tcase_add_test(tc, a_scale_is_kept_to_its_last_digit);
-    tcase_add_test(tc, an_external_service_begins_with_nothing_to_run);
-    tcase_add_test(tc, a_task_set_has_its_share_and_keeps_what_was_asked_for);
-    tcase_add_test(tc, a_client_token_makes_one_task_set);
-    tcase_add_test(tc, a_service_has_five_at_most);
-    tcase_add_test(tc, only_external_services_have_them);
-    tcase_add_test(tc, one_that_is_not_there_is_not_found);
-    tcase_add_test(tc, what_runs_is_not_deleted_without_force);
-    tcase_add_test(tc, a_deleted_one_is_forgotten_once_its_tasks_have_stopped);
-    tcase_add_test(tc, the_service_itself_rolls_nothing_out);
-    tcase_add_test(tc, no_breaker_stops_a_task_set);
-    tcase_add_test(tc, a_service_is_deleted_with_its_task_sets);
-    return run_cases("apply_task_set", tc);
-}
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -9,7 +9,7 @@ static State__Worker *worker_of(uint64_t seq)
     return worker;
 }
 
-START_TEST(the_first_worker_makes_the_default_cluster)
+TEST(the_first_worker_makes_the_default_cluster)
 {
     State__WorkerUsage *usage;
     State__ClusterCount *count;
@@ -26,9 +26,8 @@ START_TEST(the_first_worker_makes_the_default_cluster)
     ck_assert_uint_eq(count->workers, 1);
     state__cluster_count__free_unpacked(count, NULL);
 }
-END_TEST
 
-START_TEST(other_clusters_must_be_there)
+TEST(other_clusters_must_be_there)
 {
     register_worker(1, "blue", 1, 1, 1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND, "Cluster not found.");
@@ -42,9 +41,8 @@ START_TEST(other_clusters_must_be_there)
     register_worker(1, "default", 1, 1, 1); /* As ECS's agent: made anew. */
     ck_assert_done();
 }
-END_TEST
 
-START_TEST(a_worker_that_returns_keeps_its_record_and_gets_a_session)
+TEST(a_worker_that_returns_keeps_its_record_and_gets_a_session)
 {
     uint64_t seq = register_worker(1, "", 1024, 1024, 1);
     uint64_t registered_ms = w.now_ms;
@@ -59,9 +57,8 @@ START_TEST(a_worker_that_returns_keeps_its_record_and_gets_a_session)
     ck_assert_uint_eq(worker->registered_ms, registered_ms);
     state__worker__free_unpacked(worker, NULL);
 }
-END_TEST
 
-START_TEST(a_worker_stays_in_its_cluster)
+TEST(a_worker_stays_in_its_cluster)
 {
     create_cluster("blue");
     register_worker(1, "", 1, 1, 1);
@@ -69,9 +66,8 @@ START_TEST(a_worker_stays_in_its_cluster)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "A worker must stay in its cluster.");
 }
-END_TEST
 
-START_TEST(the_zone_is_an_attribute_whatever_the_worker_says)
+TEST(the_zone_is_an_attribute_whatever_the_worker_says)
 {
     Ecs__Attribute lie = ECS__ATTRIBUTE__INIT, own = ECS__ATTRIBUTE__INIT;
     Ecs__Attribute nameless = ECS__ATTRIBUTE__INIT;
@@ -95,9 +91,8 @@ START_TEST(the_zone_is_an_attribute_whatever_the_worker_says)
     ck_assert_str_eq(worker->attributes[2]->value, "us-east-1b");
     state__worker__free_unpacked(worker, NULL);
 }
-END_TEST
 
-START_TEST(a_malformed_registration_is_refused)
+TEST(a_malformed_registration_is_refused)
 {
     static const char *const ids[] = {"", "w1", "0000000000000000000000000000000G",
                                       "000000000000000000000000000000001"};
@@ -116,9 +111,8 @@ START_TEST(a_malformed_registration_is_refused)
     APPLY(REGISTER_WORKER, register_worker, &body);
     ck_assert_ptr_nonnull(w.result->problem);
 }
-END_TEST
 
-START_TEST(losing_an_unknown_or_lost_worker_changes_nothing)
+TEST(losing_an_unknown_or_lost_worker_changes_nothing)
 {
     uint64_t seq = register_worker(1, "", 1, 1, 1);
 
@@ -131,7 +125,6 @@ START_TEST(losing_an_unknown_or_lost_worker_changes_nothing)
     ck_assert_done();
     ck_assert_uint_eq(w.changes.count, 0);
 }
-END_TEST
 
 static void put_attribute(const char *name, const char *value, const char *target)
 {
@@ -163,7 +156,7 @@ static void delete_attribute(const char *name)
     APPLY(DELETE_ATTRIBUTES, delete_attributes, &body);
 }
 
-START_TEST(what_is_put_survives_a_registration)
+TEST(what_is_put_survives_a_registration)
 {
     uint64_t seq = register_worker(1, "", 1024, 1024, 1);
     State__Worker *worker;
@@ -181,9 +174,8 @@ START_TEST(what_is_put_survives_a_registration)
     ck_assert_ptr_null(worker->put_attributes[1]->value);
     state__worker__free_unpacked(worker, NULL);
 }
-END_TEST
 
-START_TEST(only_what_was_put_is_deleted)
+TEST(only_what_was_put_is_deleted)
 {
     uint64_t seq = register_worker(1, "", 1024, 1024, 1);
     State__Worker *worker;
@@ -204,9 +196,8 @@ START_TEST(only_what_was_put_is_deleted)
     ck_assert_uint_eq(worker->n_attributes, 1);
     state__worker__free_unpacked(worker, NULL);
 }
-END_TEST
 
-START_TEST(attributes_need_a_target_of_the_cluster_and_a_name)
+TEST(attributes_need_a_target_of_the_cluster_and_a_name)
 {
     static const char *const names[] = {NULL, "", "a b", "ecs.os-type"};
 
@@ -226,10 +217,9 @@ START_TEST(attributes_need_a_target_of_the_cluster_and_a_name)
         ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "Invalid attribute name.");
     }
 }
-END_TEST
 
 /* As with the tag cais:lost-after; the worker is given up after 3 s of silence. */
-START_TEST(a_patient_service_keeps_its_tasks_for_a_while)
+TEST(a_patient_service_keeps_its_tasks_for_a_while)
 {
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
@@ -263,7 +253,6 @@ START_TEST(a_patient_service_keeps_its_tasks_for_a_while)
     ck_assert_int_eq(status->state, STATE__TASK_STATE__TASK_STOPPED);
     state__task_status__free_unpacked(status, NULL);
 }
-END_TEST
 
 static void report_health(uint64_t worker, uint64_t session, char *impairment)
 {
@@ -284,7 +273,7 @@ static void ck_assert_health(uint64_t seq, const char *impairment, uint64_t sinc
     state__worker__free_unpacked(worker, NULL);
 }
 
-START_TEST(health_has_a_time_since_when)
+TEST(health_has_a_time_since_when)
 {
     uint64_t seq = register_worker(1, "", 1, 1, 1), fit_ms = w.now_ms + 1, ill_ms = w.now_ms + 2;
 
@@ -304,12 +293,5 @@ START_TEST(health_has_a_time_since_when)
     report_health(99, 1, "");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "stale session");
 }
-END_TEST
 
-RUN_TESTS("apply_worker", health_has_a_time_since_when,
-          a_patient_service_keeps_its_tasks_for_a_while, the_first_worker_makes_the_default_cluster,
-          other_clusters_must_be_there, a_worker_that_returns_keeps_its_record_and_gets_a_session,
-          a_worker_stays_in_its_cluster, the_zone_is_an_attribute_whatever_the_worker_says,
-          a_malformed_registration_is_refused, losing_an_unknown_or_lost_worker_changes_nothing,
-          what_is_put_survives_a_registration, only_what_was_put_is_deleted,
-          attributes_need_a_target_of_the_cluster_and_a_name)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -25,7 +25,7 @@ static void ck_assert_zone(const char *name, State__ZoneStatus status, uint64_t 
     state__zone__free_unpacked(zone, NULL);
 }
 
-START_TEST(a_closed_zone_gets_nothing_until_it_is_open)
+TEST(a_closed_zone_gets_nothing_until_it_is_open)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), service_seq;
     uint64_t closed_ms = w.now_ms;
@@ -49,9 +49,8 @@ START_TEST(a_closed_zone_gets_nothing_until_it_is_open)
     place_tasks(service_seq, 1, 100, 1, seq);
     ck_assert_uint_eq(w.result->n_task_ids, 1);
 }
-END_TEST
 
-START_TEST(a_zone_without_workers_is_a_slip)
+TEST(a_zone_without_workers_is_a_slip)
 {
     register_worker(1, "", 4096, 4096, 1);
     set_zone("us-east-1b", EVACUATING);
@@ -61,7 +60,6 @@ START_TEST(a_zone_without_workers_is_a_slip)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "That is no zone, or no status of one.");
 }
-END_TEST
 
 static void move_tasks(uint64_t service_seq, uint64_t task_seq, const char *reason)
 {
@@ -75,7 +73,7 @@ static void move_tasks(uint64_t service_seq, uint64_t task_seq, const char *reas
     APPLY(MOVE_TASKS, move_tasks, &body);
 }
 
-START_TEST(a_task_is_told_to_move_once)
+TEST(a_task_is_told_to_move_once)
 {
     uint64_t seq = register_worker(1, "", 4096, 4096, 1), service_seq;
     State__TaskStatus *status;
@@ -95,7 +93,5 @@ START_TEST(a_task_is_told_to_move_once)
     move_tasks(99, task_seq(100), "");
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVICE_NOT_FOUND, "Service not found.");
 }
-END_TEST
 
-RUN_TESTS("apply_zone", a_task_is_told_to_move_once, a_closed_zone_gets_nothing_until_it_is_open,
-          a_zone_without_workers_is_a_slip)
+SUITE(.set_up = world_open, .tear_down = world_close);

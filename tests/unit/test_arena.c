@@ -5,7 +5,7 @@
 #include "proto/codec/arena.h"
 #include "tests/unit/cases.h"
 
-START_TEST(parts_are_aligned_and_apart_whatever_their_size)
+TEST(parts_are_aligned_and_apart_whatever_their_size)
 {
     struct arena arena = {0};
     ProtobufCAllocator memory = arena_allocator(&arena);
@@ -26,13 +26,4 @@ START_TEST(parts_are_aligned_and_apart_whatever_their_size)
     memory.free(memory.allocator_data, parts[0]);
     arena_fini(&arena);
     ck_assert_ptr_null(arena.newest);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("arena");
-
-    tcase_add_test(tc, parts_are_aligned_and_apart_whatever_their_size);
-    return run_cases("arena", tc);
 }

@@ -50,7 +50,7 @@ static size_t parse(const char *const *given)
     return arguments_parse(argc, argv, &arguments);
 }
 
-START_TEST(each_goes_where_it_belongs)
+TEST(each_goes_where_it_belongs)
 {
     static const char *const given[] = {"-j", "one", "--dir=a", "--dir", "b",
                                         "-u", "x",   "two",     NULL};
@@ -63,18 +63,16 @@ START_TEST(each_goes_where_it_belongs)
     ck_assert_str_eq(words[0], "one");
     ck_assert_str_eq(words[1], "two");
 }
-END_TEST
 
-START_TEST(nothing_but_what_is_needed_is_enough)
+TEST(nothing_but_what_is_needed_is_enough)
 {
     static const char *const given[] = {"one", NULL};
 
     ck_assert_uint_eq(parse(given), 1);
     ck_assert(!json && !dir && url_count == 0);
 }
-END_TEST
 
-START_TEST(a_command_behind_the_first_word_is_left_alone)
+TEST(a_command_behind_the_first_word_is_left_alone)
 {
     struct arguments command = arguments;
     char *given[] = {"cais do", "-j", "task", "--", "-d", "x"};
@@ -87,7 +85,6 @@ START_TEST(a_command_behind_the_first_word_is_left_alone)
     ck_assert_str_eq(words[1], "-d");
     ck_assert_str_eq(words[2], "x");
 }
-END_TEST
 
 static const struct {
     const char *given[6];
@@ -103,7 +100,7 @@ static const struct {
     {{"--help", NULL}, EXIT_DONE, "-u, --url=URL"},
 };
 
-START_TEST(what_is_wrong_is_told_and_ends_it)
+TEST(what_is_wrong_is_told_and_ends_it, .rows = ROWS(ends))
 {
     char said[SAID];
     size_t len = 0;
@@ -129,16 +126,4 @@ START_TEST(what_is_wrong_is_told_and_ends_it)
     ck_assert_int_eq(waitpid(child, &status, 0), child);
     ck_assert_msg(WEXITSTATUS(status) == ends[_i].status, "%d: %s", WEXITSTATUS(status), said);
     ck_assert_msg(strstr(said, ends[_i].says), "%s", said);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("arguments");
-
-    tcase_add_test(tc, each_goes_where_it_belongs);
-    tcase_add_test(tc, nothing_but_what_is_needed_is_enough);
-    tcase_add_test(tc, a_command_behind_the_first_word_is_left_alone);
-    tcase_add_loop_test(tc, what_is_wrong_is_told_and_ends_it, 0, sizeof ends / sizeof *ends);
-    return run_cases("cli", tc);
 }

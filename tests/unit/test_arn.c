@@ -22,7 +22,7 @@ static void gives(char *arn, const char *expected)
     free(arn);
 }
 
-START_TEST(arns_have_the_long_format)
+TEST(arns_have_the_long_format)
 {
     gives(arn_cluster(&settings, "default"), A "cluster/default");
     gives(arn_task_definition(&settings, "web", 4000000000u), A "task-definition/web:4000000000");
@@ -31,7 +31,6 @@ START_TEST(arns_have_the_long_format)
     gives(arn_container(&settings, "c", ID, "app"), A "container/c/" ID "/app");
     gives(arn_container_instance(&settings, "c", ID), A "container-instance/c/" ID);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -55,7 +54,7 @@ static const struct {
     {"arn:", NULL},
 };
 
-START_TEST(a_cluster_is_a_name_an_arn_or_the_default)
+TEST(a_cluster_is_a_name_an_arn_or_the_default, .rows = ROWS(clusters))
 {
     char *name = NULL;
     int r = arn_parse_cluster(clusters[_i].text, &name);
@@ -64,9 +63,8 @@ START_TEST(a_cluster_is_a_name_an_arn_or_the_default)
     ck_assert_pstr_eq(name, clusters[_i].name);
     free(name);
 }
-END_TEST
 
-START_TEST(a_rollout_is_named_by_the_number_of_its_deployment)
+TEST(a_rollout_is_named_by_the_number_of_its_deployment)
 {
     char *revision = arn_service_revision(&settings, "blue", "web", "ecs-svc/17");
     char *deployment = arn_service_deployment(&settings, "blue", "web", "ecs-svc/17");
@@ -91,7 +89,6 @@ START_TEST(a_rollout_is_named_by_the_number_of_its_deployment)
     free(revision);
     free(deployment);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -115,7 +112,7 @@ static const struct {
     {"", "service", NULL},
 };
 
-START_TEST(a_member_is_an_id_or_an_arn_of_its_kind)
+TEST(a_member_is_an_id_or_an_arn_of_its_kind, .rows = ROWS(parts))
 {
     char *id = NULL;
     int r = arn_parse_member(parts[_i].text, parts[_i].kind, &id);
@@ -124,7 +121,6 @@ START_TEST(a_member_is_an_id_or_an_arn_of_its_kind)
     ck_assert_pstr_eq(id, parts[_i].id);
     free(id);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -149,7 +145,7 @@ static const struct {
     {A "task/web:1", NULL, 7},
 };
 
-START_TEST(a_task_definition_is_a_family_with_or_without_a_revision)
+TEST(a_task_definition_is_a_family_with_or_without_a_revision, .rows = ROWS(definitions))
 {
     char *family = NULL;
     uint32_t revision = 7;
@@ -160,9 +156,8 @@ START_TEST(a_task_definition_is_a_family_with_or_without_a_revision)
     ck_assert_uint_eq(revision, definitions[_i].revision);
     free(family);
 }
-END_TEST
 
-START_TEST(names_have_letters_digits_and_two_signs)
+TEST(names_have_letters_digits_and_two_signs)
 {
     char longest[257];
 
@@ -176,9 +171,8 @@ START_TEST(names_have_letters_digits_and_two_signs)
     ck_assert(!name_is_valid(""));
     ck_assert(!name_is_valid("\xc3\xa9"));
 }
-END_TEST
 
-START_TEST(ids_are_32_lower_case_hex_digits)
+TEST(ids_are_32_lower_case_hex_digits)
 {
     ck_assert(id_is_valid(ID));
     ck_assert(!id_is_valid(ID "0"));
@@ -186,22 +180,5 @@ START_TEST(ids_are_32_lower_case_hex_digits)
     ck_assert(!id_is_valid("0123456789ABCDEF0123456789abcdef"));
     ck_assert(!id_is_valid(""));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("arn");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, arns_have_the_long_format);
-    tcase_add_loop_test(tc, a_cluster_is_a_name_an_arn_or_the_default, 0,
-                        sizeof clusters / sizeof clusters[0]);
-    tcase_add_loop_test(tc, a_member_is_an_id_or_an_arn_of_its_kind, 0,
-                        sizeof parts / sizeof parts[0]);
-    tcase_add_loop_test(tc, a_task_definition_is_a_family_with_or_without_a_revision, 0,
-                        sizeof definitions / sizeof definitions[0]);
-    tcase_add_test(tc, a_rollout_is_named_by_the_number_of_its_deployment);
-    tcase_add_test(tc, names_have_letters_digits_and_two_signs);
-    tcase_add_test(tc, ids_are_32_lower_case_hex_digits);
-    return run_cases("proto", tc);
-}
+SUITE(.set_up = set_up);

@@ -102,7 +102,7 @@ static void tear_down(void)
     buffer_fini(&heard[2]);
 }
 
-START_TEST(pieces_go_both_ways_one_at_a_time)
+TEST(pieces_go_both_ways_one_at_a_time)
 {
     wire->ops->send(wire, (struct bytes){"down", 4});
     begun->ops->send(begun, (struct bytes){"up", 2});
@@ -116,17 +116,15 @@ START_TEST(pieces_go_both_ways_one_at_a_time)
     ck_assert_int_eq(sent[1], 1);
     ck_assert_int_eq(sent[2], 1);
 }
-END_TEST
 
-START_TEST(one_end_that_closes_ends_the_other)
+TEST(one_end_that_closes_ends_the_other)
 {
     wire->ops->close(wire);
     deliver();
     ck_assert_int_eq(ended[2], 1);
 }
-END_TEST
 
-START_TEST(an_end_that_was_not_heard_of_is_found_out)
+TEST(an_end_that_was_not_heard_of_is_found_out)
 {
     wire->ops->close(wire);
     lose();
@@ -135,9 +133,8 @@ START_TEST(an_end_that_was_not_heard_of_is_found_out)
         deliver();
     ck_assert_int_eq(ended[2], 1);
 }
-END_TEST
 
-START_TEST(silence_ends_it)
+TEST(silence_ends_it)
 {
     for (int i = 0; i < 4; i++) {
         ck_assert_int_eq(ended[1], 0);
@@ -146,26 +143,13 @@ START_TEST(silence_ends_it)
     }
     ck_assert_int_eq(ended[1], 1);
 }
-END_TEST
 
-START_TEST(a_link_that_breaks_ends_what_went_over_it)
+TEST(a_link_that_breaks_ends_what_went_over_it)
 {
     relays_lost(managers[1], 3);
     ck_assert_int_eq(ended[1], 0);
     relays_lost(managers[1], 2);
     ck_assert_int_eq(ended[1], 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ask_relay");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, pieces_go_both_ways_one_at_a_time);
-    tcase_add_test(tc, one_end_that_closes_ends_the_other);
-    tcase_add_test(tc, an_end_that_was_not_heard_of_is_found_out);
-    tcase_add_test(tc, silence_ends_it);
-    tcase_add_test(tc, a_link_that_breaks_ends_what_went_over_it);
-    return run_cases("manager", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -52,7 +52,7 @@ static const struct {
     {"a task that the worker has not", "f", "w", "the worker has no logs of task f (any more)"},
 };
 
-START_TEST(a_task_is_found_by_whatever_names_it)
+TEST(a_task_is_found_by_whatever_names_it, .rows = ROWS(cases))
 {
     Ask__Question question = question_about(cases[_i].task);
 
@@ -69,9 +69,8 @@ START_TEST(a_task_is_found_by_whatever_names_it)
     ck_assert_uint_eq(told->output->data.len, 6);
     ck_assert_str_eq(operator_hear_end(), "");
 }
-END_TEST
 
-START_TEST(a_worker_says_what_its_machine_can_do)
+TEST(a_worker_says_what_its_machine_can_do)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Check check = ASK__CHECK__INIT;
@@ -86,9 +85,8 @@ START_TEST(a_worker_says_what_its_machine_can_do)
         memmem(told->output->data.data, told->output->data.len, "\nok    kernel", 13));
     ck_assert_str_eq(operator_hear_end(), "");
 }
-END_TEST
 
-START_TEST(much_arrives_whole)
+TEST(much_arrives_whole)
 {
     enum { TIMES = 20000 };
     Ask__Question question = question_about(TASK);
@@ -101,7 +99,6 @@ START_TEST(much_arrives_whole)
     ck_assert_int_eq(told->body_case, ASK__FRAME__BODY_END);
     ck_assert_uint_eq(len, 11 * TIMES);
 }
-END_TEST
 
 static bool is_over(void)
 {
@@ -110,7 +107,7 @@ static bool is_over(void)
     return read(operator_fd, &byte, 1) == 0;
 }
 
-START_TEST(the_connection_ends_after_the_answer)
+TEST(the_connection_ends_after_the_answer)
 {
     Ask__Question question = question_about(TASK);
 
@@ -118,7 +115,6 @@ START_TEST(the_connection_ends_after_the_answer)
     ck_assert_str_eq(operator_hear_end(), "");
     loop_until(is_over());
 }
-END_TEST
 
 /* The task's supervisor, for the test's own process cannot hold the lock against itself. */
 static pid_t hold_task(int *out_end)
@@ -147,7 +143,7 @@ static pid_t hold_task(int *out_end)
     return child;
 }
 
-START_TEST(following_tells_what_is_added_until_the_task_is_over)
+TEST(following_tells_what_is_added_until_the_task_is_over)
 {
     Ask__Question question = question_about(TASK);
     int end;
@@ -165,9 +161,8 @@ START_TEST(following_tells_what_is_added_until_the_task_is_over)
     close(end);
     ck_assert_str_eq(operator_hear_end(), "");
 }
-END_TEST
 
-START_TEST(a_service_is_its_tasks_and_their_streams_come_together)
+TEST(a_service_is_its_tasks_and_their_streams_come_together)
 {
     Ask__Question question = question_about("web");
     char *tasks[] = {TASK, "nobody"};
@@ -197,7 +192,6 @@ START_TEST(a_service_is_its_tasks_and_their_streams_come_together)
     ck_assert(told->output->error);
     ck_assert_str_eq(operator_hear_end(), "");
 }
-END_TEST
 
 /* A worker that says it has so many tasks, of long names. */
 static void tell_many(size_t count)
@@ -229,7 +223,7 @@ static void tell_many(size_t count)
     free(tasks);
 }
 
-START_TEST(any_number_of_lines_comes_in_frames)
+TEST(any_number_of_lines_comes_in_frames)
 {
     enum { TASKS = 10000 }; /* Of some 600 bytes a line: more than a frame may have. */
     Ask__Question question = ASK__QUESTION__INIT;
@@ -247,7 +241,6 @@ START_TEST(any_number_of_lines_comes_in_frames)
     } while (told->usages->more);
     ck_assert_uint_eq(lines, TASKS);
 }
-END_TEST
 
 static bool hears_by(uint64_t now_ms)
 {
@@ -255,7 +248,7 @@ static bool hears_by(uint64_t now_ms)
     return operator_hears();
 }
 
-START_TEST(a_worker_that_does_not_listen_is_named)
+TEST(a_worker_that_does_not_listen_is_named)
 {
     Ask__Question question = question_about(TASK);
 
@@ -264,10 +257,9 @@ START_TEST(a_worker_that_does_not_listen_is_named)
     loop_until(hears_by(uv_now(&loop) + ASK_LISTEN_MS));
     ck_assert_str_eq(told->end->problem, "worker w, which has task " TASK ", is not connected");
 }
-END_TEST
 
 /* Also if there is something for it to hear in that moment. */
-START_TEST(a_worker_that_goes_away_is_missed)
+TEST(a_worker_that_goes_away_is_missed, .rows = 2)
 {
     Ask__Question question = question_about(TASK);
     Ask__Frame more = ASK__FRAME__INIT;
@@ -288,7 +280,6 @@ START_TEST(a_worker_that_goes_away_is_missed)
     ck_assert_str_eq(told->end->problem, "the connection to worker w was lost");
     close(end);
 }
-END_TEST
 
 /* Ask again until it is not refused. */
 static bool is_answered(Ask__Question *question)
@@ -303,7 +294,7 @@ static bool is_answered(Ask__Question *question)
     return false;
 }
 
-START_TEST(a_worker_is_asked_so_much_at_a_time)
+TEST(a_worker_is_asked_so_much_at_a_time)
 {
     Ask__Question question = question_about(TASK);
     int before[REMOTE_SESSIONS_OF_WORKER], end;
@@ -324,9 +315,8 @@ START_TEST(a_worker_is_asked_so_much_at_a_time)
         close(before[i]);
     close(end);
 }
-END_TEST
 
-START_TEST(who_comes_back_to_a_command_that_is_over_is_told)
+TEST(who_comes_back_to_a_command_that_is_over_is_told)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Exec exec = ASK__EXEC__INIT;
@@ -341,23 +331,5 @@ START_TEST(who_comes_back_to_a_command_that_is_over_is_told)
                                           "back to it in time");
     ck_assert_uint_eq(told->end->code, 1); /* Or else he would try again. */
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ask_talks");
-
-    tcase_add_checked_fixture(tc, ask_set_up, ask_tear_down);
-    tcase_add_loop_test(tc, a_task_is_found_by_whatever_names_it, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, a_worker_says_what_its_machine_can_do);
-    tcase_add_test(tc, much_arrives_whole);
-    tcase_add_test(tc, any_number_of_lines_comes_in_frames);
-    tcase_add_test(tc, the_connection_ends_after_the_answer);
-    tcase_add_test(tc, following_tells_what_is_added_until_the_task_is_over);
-    tcase_add_test(tc, a_service_is_its_tasks_and_their_streams_come_together);
-    tcase_add_test(tc, a_worker_that_does_not_listen_is_named);
-    tcase_add_loop_test(tc, a_worker_that_goes_away_is_missed, 0, 2);
-    tcase_add_test(tc, a_worker_is_asked_so_much_at_a_time);
-    tcase_add_test(tc, who_comes_back_to_a_command_that_is_over_is_told);
-    return run_cases("manager", tc);
-}
+SUITE(.set_up = ask_set_up, .tear_down = ask_tear_down);

@@ -7,7 +7,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-START_TEST(each_name_is_there_once_in_order_and_the_user_s_comes_first)
+TEST(each_name_is_there_once_in_order_and_the_user_s_comes_first)
 {
     static const struct query_attribute expected[] = {
         {"ecs.availability-zone", "us-east-1a"},
@@ -44,9 +44,8 @@ START_TEST(each_name_is_there_once_in_order_and_the_user_s_comes_first)
     }
     free(got);
 }
-END_TEST
 
-START_TEST(without_any_there_is_none)
+TEST(without_any_there_is_none)
 {
     State__Worker worker = STATE__WORKER__INIT;
     size_t count = 1;
@@ -54,9 +53,8 @@ START_TEST(without_any_there_is_none)
     free(attributes_of(&worker, &count));
     ck_assert_uint_eq(count, 0);
 }
-END_TEST
 
-START_TEST(names_and_values_have_their_characters_and_128_of_them)
+TEST(names_and_values_have_their_characters_and_128_of_them)
 {
     char longest[130];
 
@@ -75,15 +73,4 @@ START_TEST(names_and_values_have_their_characters_and_128_of_them)
     ck_assert(!attribute_value_is_valid(" a"));
     ck_assert(!attribute_value_is_valid("a "));
     ck_assert(!attribute_value_is_valid("a=b"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("attributes");
-
-    tcase_add_test(tests, each_name_is_there_once_in_order_and_the_user_s_comes_first);
-    tcase_add_test(tests, without_any_there_is_none);
-    tcase_add_test(tests, names_and_values_have_their_characters_and_128_of_them);
-    return run_cases("proto", tests);
 }

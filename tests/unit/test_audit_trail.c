@@ -100,16 +100,15 @@ static uint64_t bytes_on_disk(unsigned *out_files)
     return bytes;
 }
 
-START_TEST(what_was_added_is_read_at_once)
+TEST(what_was_added_is_read_at_once)
 {
     for (unsigned i = 1; i <= 50; i++) {
         add(i);
         ck_assert_uint_eq(see(0).count, i);
     }
 }
-END_TEST
 
-START_TEST(the_oldest_files_go)
+TEST(the_oldest_files_go)
 {
     struct audit_counts counts;
     struct seen all, last;
@@ -132,9 +131,8 @@ START_TEST(the_oldest_files_go)
     ck_assert_uint_eq(counts.written, 5000);
     ck_assert_uint_eq(counts.dropped, 0);
 }
-END_TEST
 
-START_TEST(a_line_that_was_cut_short_costs_itself_alone)
+TEST(a_line_that_was_cut_short_costs_itself_alone)
 {
     FILE *file;
 
@@ -150,9 +148,8 @@ START_TEST(a_line_that_was_cut_short_costs_itself_alone)
     ck_assert_uint_eq(see(0).count, 2);
     ck_assert_uint_eq(see(2).count, 1);
 }
-END_TEST
 
-START_TEST(what_cannot_be_written_is_counted)
+TEST(what_cannot_be_written_is_counted)
 {
     struct audit_counts counts;
 
@@ -169,7 +166,6 @@ START_TEST(what_cannot_be_written_is_counted)
     add(2);
     ck_assert_uint_eq(see(0).count, 1);
 }
-END_TEST
 
 static void *add_many(void *context)
 {
@@ -179,7 +175,7 @@ static void *add_many(void *context)
     return NULL;
 }
 
-START_TEST(each_record_is_written_or_counted_as_dropped)
+TEST(each_record_is_written_or_counted_as_dropped)
 {
     struct audit_counts counts;
     pthread_t threads[4];
@@ -193,17 +189,5 @@ START_TEST(each_record_is_written_or_counted_as_dropped)
     ck_assert_uint_eq(counts.written + counts.dropped, 2000);
     ck_assert_uint_gt(counts.written, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("audit_trail");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_added_is_read_at_once);
-    tcase_add_test(tc, the_oldest_files_go);
-    tcase_add_test(tc, a_line_that_was_cut_short_costs_itself_alone);
-    tcase_add_test(tc, what_cannot_be_written_is_counted);
-    tcase_add_test(tc, each_record_is_written_or_counted_as_dropped);
-    return run_cases("audit_trail", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -19,7 +19,7 @@ static void tear_down(void)
     pki_fini(&pki);
 }
 
-START_TEST(a_certificate_says_who_its_node_is)
+TEST(a_certificate_says_who_its_node_is)
 {
     struct authority_grant grant = grant_of(cluster, IDENTITY_MANAGER, 0x7123456789abcdefu);
     struct node_files node;
@@ -38,9 +38,8 @@ START_TEST(a_certificate_says_who_its_node_is)
     ck_assert_str_eq(identity.key, key);
     node_files_fini(&node);
 }
-END_TEST
 
-START_TEST(a_worker_has_an_id_of_its_own_kind_and_serves_nobody)
+TEST(a_worker_has_an_id_of_its_own_kind_and_serves_nobody)
 {
     scope(x509_free) X509 *certificate = NULL;
     struct node_files node;
@@ -55,7 +54,6 @@ START_TEST(a_worker_has_an_id_of_its_own_kind_and_serves_nobody)
     ck_assert_int_eq(X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0), 0);
     node_files_fini(&node);
 }
-END_TEST
 
 static const struct {
     const char *names;
@@ -71,13 +69,12 @@ static const struct {
     {"a\nb", false},
 };
 
-START_TEST(a_site_has_names_that_clients_know)
+TEST(a_site_has_names_that_clients_know, .rows = ROWS(sites))
 {
     ck_assert_int_eq(authority_names_are_valid(sites[_i].names), sites[_i].valid);
 }
-END_TEST
 
-START_TEST(a_site_serves_its_names_and_is_nobody_in_the_cluster)
+TEST(a_site_serves_its_names_and_is_nobody_in_the_cluster)
 {
     scope(pem_wipe) struct buffer text = {0}, key = {0};
     scope(x509_free) X509 *certificate = NULL;
@@ -94,9 +91,8 @@ START_TEST(a_site_serves_its_names_and_is_nobody_in_the_cluster)
     ck_assert_int_eq(X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0), 0);
     ck_assert_int_eq(identity_of(certificate, &identity), IDENTITY_MALFORMED);
 }
-END_TEST
 
-START_TEST(another_request_is_for_the_same_key)
+TEST(another_request_is_for_the_same_key)
 {
     scope(buffer_fini) struct buffer key = {0}, first = {0}, again = {0};
     char keys[2][IDENTITY_KEY_CHARS + 1];
@@ -108,9 +104,8 @@ START_TEST(another_request_is_for_the_same_key)
     ck_assert_str_eq(keys[0], keys[1]);
     ck_assert_int_eq(authority_request_again(bytes_of(&first), &again), AUTHORITY_MALFORMED);
 }
-END_TEST
 
-START_TEST(no_two_certificates_have_one_serial)
+TEST(no_two_certificates_have_one_serial)
 {
     scope(buffer_fini) struct buffer again = {0};
     struct authority_grant grant = grant_of(cluster, IDENTITY_MANAGER, 1);
@@ -124,9 +119,8 @@ START_TEST(no_two_certificates_have_one_serial)
     ck_assert_mem_ne(digests[0], digests[1], sizeof digests[0]);
     node_files_fini(&node);
 }
-END_TEST
 
-START_TEST(a_key_that_is_not_the_authority_s_opens_nothing)
+TEST(a_key_that_is_not_the_authority_s_opens_nothing)
 {
     struct authority *authority = NULL;
     struct node_files node;
@@ -144,7 +138,6 @@ START_TEST(a_key_that_is_not_the_authority_s_opens_nothing)
     node_files_fini(&node);
     pki_fini(&other);
 }
-END_TEST
 
 /* A request for a key of this kind, signed with it or not. */
 static void make_request(struct buffer *out, EVP_PKEY *key, EVP_PKEY *signer)
@@ -166,7 +159,7 @@ static int try_issue(struct bytes request)
     return r;
 }
 
-START_TEST(only_a_proven_key_of_our_kind_is_signed)
+TEST(only_a_proven_key_of_our_kind_is_signed)
 {
     scope(pkey_free) EVP_PKEY *ours = EVP_EC_gen("P-256"), *others = EVP_EC_gen("P-256");
     scope(pkey_free) EVP_PKEY *rsa = EVP_RSA_gen(2048), *curve = EVP_EC_gen("P-384");
@@ -187,9 +180,8 @@ START_TEST(only_a_proven_key_of_our_kind_is_signed)
     buffer_append(&large, good.base, good.len);
     ck_assert_int_eq(try_issue(bytes_of(&large)), AUTHORITY_MALFORMED);
 }
-END_TEST
 
-START_TEST(a_certificate_is_renewed_between_half_and_four_fifths_of_its_life)
+TEST(a_certificate_is_renewed_between_half_and_four_fifths_of_its_life)
 {
     struct identity identity = {.not_before = 1000, .not_after = 2000};
 
@@ -201,9 +193,8 @@ START_TEST(a_certificate_is_renewed_between_half_and_four_fifths_of_its_life)
         ck_assert_int_le(identity_renewal(&identity, chance * 7919), 1800);
     }
 }
-END_TEST
 
-START_TEST(a_short_life_is_backdated_by_a_tenth)
+TEST(a_short_life_is_backdated_by_a_tenth)
 {
     struct authority_grant grant = grant_of(cluster, IDENTITY_MANAGER, 1);
     struct node_files node;
@@ -216,16 +207,14 @@ START_TEST(a_short_life_is_backdated_by_a_tenth)
     ck_assert_int_eq(identity.not_after, grant.now_s + 10);
     node_files_fini(&node);
 }
-END_TEST
 
-START_TEST(an_authority_s_certificate_is_no_node_s)
+TEST(an_authority_s_certificate_is_no_node_s)
 {
     struct identity identity;
 
     ck_assert_int_eq(identity_of_pem(bytes_of(&pki.ca), &identity), IDENTITY_MALFORMED);
     ck_assert_int_eq(identity_of_pem((struct bytes){"x", 1}, &identity), IDENTITY_MALFORMED);
 }
-END_TEST
 
 static X509_NAME *name_of(const char *const *parts, int type)
 {
@@ -266,7 +255,7 @@ static const struct {
      IDENTITY_MALFORMED},
 };
 
-START_TEST(a_subject_is_read_strictly)
+TEST(a_subject_is_read_strictly, .in = "texts", .rows = ROWS(subjects))
 {
     scope(x509_free) X509 *certificate = X509_new();
     scope(pkey_free) EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -281,9 +270,8 @@ START_TEST(a_subject_is_read_strictly)
     ck_assert_msg(identity_of(certificate, &identity) == subjects[_i].outcome, "%s",
                   subjects[_i].why);
 }
-END_TEST
 
-START_TEST(hex_is_read_strictly)
+TEST(hex_is_read_strictly, .in = "texts")
 {
     uint8_t bytes[3] = {0};
     char text[7];
@@ -295,37 +283,6 @@ START_TEST(hex_is_read_strictly)
     ck_assert(!hex_get("00A9ff", 3, bytes));
     ck_assert(!hex_get("", 1, bytes));
 }
-END_TEST
 
-static TCase *case_of_authority(void)
-{
-    TCase *tc = tcase_create("authority");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_certificate_says_who_its_node_is);
-    tcase_add_test(tc, a_worker_has_an_id_of_its_own_kind_and_serves_nobody);
-    tcase_add_loop_test(tc, a_site_has_names_that_clients_know, 0, sizeof sites / sizeof *sites);
-    tcase_add_test(tc, a_site_serves_its_names_and_is_nobody_in_the_cluster);
-    tcase_add_test(tc, another_request_is_for_the_same_key);
-    tcase_add_test(tc, no_two_certificates_have_one_serial);
-    tcase_add_test(tc, a_key_that_is_not_the_authority_s_opens_nothing);
-    tcase_add_test(tc, only_a_proven_key_of_our_kind_is_signed);
-    tcase_add_test(tc, a_certificate_is_renewed_between_half_and_four_fifths_of_its_life);
-    tcase_add_test(tc, a_short_life_is_backdated_by_a_tenth);
-    tcase_add_test(tc, an_authority_s_certificate_is_no_node_s);
-    return tc;
-}
-
-static TCase *case_of_texts(void)
-{
-    TCase *tc = tcase_create("texts");
-
-    tcase_add_loop_test(tc, a_subject_is_read_strictly, 0, sizeof subjects / sizeof subjects[0]);
-    tcase_add_test(tc, hex_is_read_strictly);
-    return tc;
-}
-
-int main(void)
-{
-    return run_cases("authority", case_of_authority(), case_of_texts());
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("texts");

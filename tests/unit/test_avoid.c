@@ -28,7 +28,7 @@ static void avoid(struct world_service *service, size_t count, const uint64_t *w
     world_put_service(&world, service);
 }
 
-START_TEST(they_get_nothing_while_others_have_room)
+TEST(they_get_nothing_while_others_have_room)
 {
     struct world_service *service = world_add_service(&world, 10, 100, 100);
     struct world_service *other = world_add_service(&world, 6, 100, 100);
@@ -41,9 +41,8 @@ START_TEST(they_get_nothing_while_others_have_room)
     ck_assert_str_eq(world_zones(&world, service), "3 4 3"); /* Zones stay even. */
     ck_assert_uint_gt(world_on_worker(&world, other, 1), 0); /* It is no matter of others. */
 }
-END_TEST
 
-START_TEST(they_are_taken_when_nobody_else_can)
+TEST(they_are_taken_when_nobody_else_can)
 {
     struct world_service *service = world_add_service(&world, 11, 2048, 2048);
 
@@ -53,9 +52,8 @@ START_TEST(they_are_taken_when_nobody_else_can)
     ck_assert_uint_eq(world_on_worker(&world, service, 1) + world_on_worker(&world, service, 5), 3);
     ck_assert_uint_eq(world_said(&world, "unable to place"), 0);
 }
-END_TEST
 
-START_TEST(a_service_that_avoids_all_runs_all_the_same)
+TEST(a_service_that_avoids_all_runs_all_the_same)
 {
     struct world_service *service = world_add_service(&world, 6, 100, 100);
 
@@ -63,9 +61,8 @@ START_TEST(a_service_that_avoids_all_runs_all_the_same)
     world_settle(&world);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
-END_TEST
 
-START_TEST(it_ends_with_time)
+TEST(it_ends_with_time)
 {
     struct world_service *service = world_add_service(&world, 5, 100, 100);
 
@@ -77,10 +74,9 @@ START_TEST(it_ends_with_time)
     world_settle(&world);
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 1);
 }
-END_TEST
 
 /* What runs well is not moved to where it fails, for the sake of even zones. */
-START_TEST(balance_does_not_move_tasks_there)
+TEST(balance_does_not_move_tasks_there)
 {
     struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
 
@@ -99,10 +95,9 @@ START_TEST(balance_does_not_move_tasks_there)
         world_pass(&world, 1000);
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
 }
-END_TEST
 
 /* A version that failed everywhere was mended. That is no reason to leave a zone empty. */
-START_TEST(balance_minds_no_failures_that_all_workers_had)
+TEST(balance_minds_no_failures_that_all_workers_had)
 {
     struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
 
@@ -119,7 +114,6 @@ START_TEST(balance_minds_no_failures_that_all_workers_had)
         world_pass(&world, 1000);
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
 }
-END_TEST
 
 /* ---- workers that can start no tasks, whose ever they are */
 
@@ -129,7 +123,7 @@ static void impair(uint64_t worker, bool impaired)
     world_put_worker(&world, worker);
 }
 
-START_TEST(an_impaired_worker_gets_nothing_while_others_have_room)
+TEST(an_impaired_worker_gets_nothing_while_others_have_room)
 {
     struct world_service *service = world_add_service(&world, 5, 100, 100);
 
@@ -145,9 +139,8 @@ START_TEST(an_impaired_worker_gets_nothing_while_others_have_room)
     ck_assert_uint_gt(world_on_worker(&world, service, 1), 0);
     ck_assert_uint_eq(world_on_worker(&world, service, 4), 0);
 }
-END_TEST
 
-START_TEST(standalone_tasks_go_to_an_impaired_worker_last)
+TEST(standalone_tasks_go_to_an_impaired_worker_last)
 {
     const struct place_request request = {
         .cluster_seq = WORLD_CLUSTER, .cpu = 4096, .memory = 1, .group = "g", .count = 6};
@@ -159,10 +152,9 @@ START_TEST(standalone_tasks_go_to_an_impaired_worker_last)
     ck_assert_uint_eq(result.workers[5], 1);
     view_release(world.view, result.token, 0);
 }
-END_TEST
 
 /* It may be a matter of taste: all disks are nearly full, and tasks run well. */
-START_TEST(where_all_are_impaired_they_are_like_any_other)
+TEST(where_all_are_impaired_they_are_like_any_other)
 {
     struct world_service *service = world_add_service(&world, 12, 1365, 1365); /* 3 a worker. */
 
@@ -180,21 +172,5 @@ START_TEST(where_all_are_impaired_they_are_like_any_other)
         world_pass(&world, 1000);
     ck_assert_str_eq(world_zones(&world, service), "4 4 4");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("workers");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, they_get_nothing_while_others_have_room);
-    tcase_add_test(tc, they_are_taken_when_nobody_else_can);
-    tcase_add_test(tc, a_service_that_avoids_all_runs_all_the_same);
-    tcase_add_test(tc, it_ends_with_time);
-    tcase_add_test(tc, balance_does_not_move_tasks_there);
-    tcase_add_test(tc, balance_minds_no_failures_that_all_workers_had);
-    tcase_add_test(tc, an_impaired_worker_gets_nothing_while_others_have_room);
-    tcase_add_test(tc, standalone_tasks_go_to_an_impaired_worker_last);
-    tcase_add_test(tc, where_all_are_impaired_they_are_like_any_other);
-    return run_cases("avoid", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

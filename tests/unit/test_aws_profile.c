@@ -58,7 +58,7 @@ static void put_file(const char *variable, char *path, const char *text)
     setenv(variable, path, 1);
 }
 
-START_TEST(a_key_is_found_or_the_cause_is_named)
+TEST(a_key_is_found_or_the_cause_is_named, .rows = ROWS(rows))
 {
     char credentials[] = "/tmp/credentials-XXXXXX", config[] = "/tmp/config-XXXXXX";
     scope(text_free) char *variables = mem_string(rows[_i].variables);
@@ -86,13 +86,4 @@ START_TEST(a_key_is_found_or_the_cause_is_named)
         ck_assert_pstr_eq(profile.token, rows[_i].token);
     }
     aws_profile_fini(&profile);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("aws_profile");
-
-    tcase_add_loop_test(tc, a_key_is_found_or_the_cause_is_named, 0, ROWS(rows));
-    return run_cases("cli", tc);
 }

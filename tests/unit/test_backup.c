@@ -183,7 +183,7 @@ static void seal(struct buffer *bytes)
 
 /* ---- whole ones */
 
-START_TEST(a_whole_file_is_said_to_be)
+TEST(a_whole_file_is_said_to_be)
 {
     ck_assert_int_eq(verify(file.base, file.len), 0);
     ck_assert_ptr_null(report.problem);
@@ -192,9 +192,8 @@ START_TEST(a_whole_file_is_said_to_be)
     ck_assert_uint_eq(report.applied.term, TERM);
     ck_assert_uint_eq(report.bytes, file.len);
 }
-END_TEST
 
-START_TEST(what_is_restored_is_what_was_there)
+TEST(what_is_restored_is_what_was_there)
 {
     scope(env_free) struct env *restored = NULL;
     scope(txn_abort) struct txn *txn = NULL;
@@ -220,9 +219,8 @@ START_TEST(what_is_restored_is_what_was_there)
     ck_assert_int_eq(log_restored_get(txn, &cluster), 0);
     ck_assert_str_eq(cluster, "blue");
 }
-END_TEST
 
-START_TEST(an_old_backup_is_still_read)
+TEST(an_old_backup_is_still_read)
 {
     scope(env_free) struct env *restored = NULL;
     scope(txn_abort) struct txn *txn = NULL;
@@ -239,9 +237,8 @@ START_TEST(an_old_backup_is_still_read)
     ck_assert_int_eq(table_cluster_by_name(txn, "c5", &cluster), 0);
     state__cluster__free_unpacked(cluster, NULL);
 }
-END_TEST
 
-START_TEST(an_environment_exchanged_meanwhile_ends_the_backup)
+TEST(an_environment_exchanged_meanwhile_ends_the_backup)
 {
     scope(backup_free) struct backup *backup = NULL;
     scope(buffer_fini) struct buffer bytes = {0};
@@ -256,7 +253,6 @@ START_TEST(an_environment_exchanged_meanwhile_ends_the_backup)
     ck_assert_uint_eq(bytes.len, file.len);
     ck_assert_mem_eq(bytes.base, file.base, file.len);
 }
-END_TEST
 
 static int refuse(void *context, struct bytes bytes)
 {
@@ -264,16 +260,15 @@ static int refuse(void *context, struct bytes bytes)
     return ++*(int *)context < 3 ? 0 : -ENOSPC;
 }
 
-START_TEST(whoever_cannot_take_the_bytes_is_heard)
+TEST(whoever_cannot_take_the_bytes_is_heard)
 {
     int calls = 0;
 
     ck_assert_int_eq(backup_write(env, NULL, refuse, &calls), -ENOSPC);
     ck_assert_int_eq(calls, 3);
 }
-END_TEST
 
-START_TEST(an_empty_state_has_no_backup)
+TEST(an_empty_state_has_no_backup)
 {
     scope(env_free) struct env *empty = NULL;
     struct backup *backup = NULL;
@@ -283,20 +278,18 @@ START_TEST(an_empty_state_has_no_backup)
     ck_assert_int_eq(backup_open(empty, NULL, &backup), BACKUP_NOTHING);
     ck_assert_ptr_null(backup);
 }
-END_TEST
 
 /* ---- damage */
 
-START_TEST(one_cut_short_anywhere_is_told)
+TEST(one_cut_short_anywhere_is_told)
 {
     for (size_t len = 0; len < file.len; len++)
         ck_assert_bad(verify(file.base, len), NULL);
     ck_assert_bad(verify(file.base, file.len - 1), "it was cut short");
     ck_assert_bad(verify(file.base, 0), "it is empty");
 }
-END_TEST
 
-START_TEST(one_with_any_bit_turned_is_told)
+TEST(one_with_any_bit_turned_is_told)
 {
     for (size_t bit = 0; bit < file.len * 8; bit++) {
         file.base[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -305,9 +298,8 @@ START_TEST(one_with_any_bit_turned_is_told)
     }
     ck_assert_int_eq(verify(file.base, file.len), 0);
 }
-END_TEST
 
-START_TEST(what_is_wrong_is_said)
+TEST(what_is_wrong_is_said)
 {
     static const char noise[64] = "no backup at all";
 
@@ -324,7 +316,6 @@ START_TEST(what_is_wrong_is_said)
     buffer_append(&file, "x", 1);
     ck_assert_bad(verify(file.base, file.len), "it goes on after its end");
 }
-END_TEST
 
 /* ---- what restoring refuses */
 
@@ -336,17 +327,16 @@ static void ck_assert_nothing_left(void)
     ck_assert_int_eq(errno, ENOENT);
 }
 
-START_TEST(of_a_damaged_one_nothing_is_restored)
+TEST(of_a_damaged_one_nothing_is_restored)
 {
     for (size_t len = 0; len < file.len; len += 97) {
         ck_assert_bad(restore(file.base, len), NULL);
         ck_assert_nothing_left();
     }
 }
-END_TEST
 
 /* A file whose checksums all fit, and which no backup of ours is. */
-START_TEST(one_made_up_is_refused)
+TEST(one_made_up_is_refused)
 {
     uint8_t *chunk = file.base + 13 + 4; /* Behind the header and "blue". */
     uint32_t len = be32_get(chunk);
@@ -358,9 +348,8 @@ START_TEST(one_made_up_is_refused)
     ck_assert_bad(restore(file.base, file.len), "its image is not complete");
     ck_assert_nothing_left();
 }
-END_TEST
 
-START_TEST(records_that_contradict_themselves_are_refused)
+TEST(records_that_contradict_themselves_are_refused)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
@@ -372,9 +361,8 @@ START_TEST(records_that_contradict_themselves_are_refused)
     ck_assert_bad(restore(file.base, file.len), "the tables contradict themselves");
     ck_assert_nothing_left();
 }
-END_TEST
 
-START_TEST(one_of_a_later_level_is_left_to_its_program)
+TEST(one_of_a_later_level_is_left_to_its_program)
 {
     scope(txn_abort) struct txn *txn = NULL;
     Command__Command command = COMMAND__COMMAND__INIT;
@@ -400,9 +388,8 @@ START_TEST(one_of_a_later_level_is_left_to_its_program)
     ck_assert_bad(restore(file.base, file.len), "restore it with a newer one");
     ck_assert_nothing_left();
 }
-END_TEST
 
-START_TEST(chunks_out_of_order_are_refused)
+TEST(chunks_out_of_order_are_refused)
 {
     uint8_t *head = file.base + 13 + 4;
     size_t len = 8 + be32_get(head), from = (size_t)(head - file.base);
@@ -416,9 +403,8 @@ START_TEST(chunks_out_of_order_are_refused)
     ck_assert_nothing_left();
     buffer_fini(&twice);
 }
-END_TEST
 
-START_TEST(a_directory_with_a_state_is_left_alone)
+TEST(a_directory_with_a_state_is_left_alone)
 {
     uint64_t before;
     char path[96];
@@ -432,9 +418,8 @@ START_TEST(a_directory_with_a_state_is_left_alone)
     ck_assert_int_eq(stat(path, &is), 0);
     ck_assert_uint_eq((uint64_t)is.st_ino, before);
 }
-END_TEST
 
-START_TEST(a_directory_somebody_works_in_is_left_alone)
+TEST(a_directory_somebody_works_in_is_left_alone)
 {
     int fd;
 
@@ -445,9 +430,8 @@ START_TEST(a_directory_somebody_works_in_is_left_alone)
     close(fd);
     ck_assert_int_eq(restore(file.base, file.len), 0);
 }
-END_TEST
 
-START_TEST(what_an_attempt_has_left_is_cleared)
+TEST(what_an_attempt_has_left_is_cleared)
 {
     char path[96];
     int fd;
@@ -463,7 +447,6 @@ START_TEST(what_an_attempt_has_left_is_cleared)
     snprintf(path, sizeof path, "%s/incoming", target);
     ck_assert_int_lt(access(path, F_OK), 0);
 }
-END_TEST
 
 static int restore_by(struct bytes secret)
 {
@@ -476,7 +459,7 @@ static int restore_by(struct bytes secret)
     return r;
 }
 
-START_TEST(an_enciphered_one_opens_by_its_secret)
+TEST(an_enciphered_one_opens_by_its_secret)
 {
     static const struct bytes right = {"correct horse", 13}, wrong = {"correct house", 13};
     scope(disk_lock_free) struct disk_lock *lock = disk_lock_new(right, NULL);
@@ -508,30 +491,5 @@ START_TEST(an_enciphered_one_opens_by_its_secret)
     snprintf(path, sizeof path, "%s/state/journal", target);
     ck_assert_int_eq(unlink(path), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("backup");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_whole_file_is_said_to_be);
-    tcase_add_test(tc, what_is_restored_is_what_was_there);
-    tcase_add_test(tc, an_old_backup_is_still_read);
-    tcase_add_test(tc, an_environment_exchanged_meanwhile_ends_the_backup);
-    tcase_add_test(tc, whoever_cannot_take_the_bytes_is_heard);
-    tcase_add_test(tc, an_empty_state_has_no_backup);
-    tcase_add_test(tc, one_cut_short_anywhere_is_told);
-    tcase_add_test(tc, one_with_any_bit_turned_is_told);
-    tcase_add_test(tc, what_is_wrong_is_said);
-    tcase_add_test(tc, of_a_damaged_one_nothing_is_restored);
-    tcase_add_test(tc, one_made_up_is_refused);
-    tcase_add_test(tc, records_that_contradict_themselves_are_refused);
-    tcase_add_test(tc, one_of_a_later_level_is_left_to_its_program);
-    tcase_add_test(tc, chunks_out_of_order_are_refused);
-    tcase_add_test(tc, a_directory_with_a_state_is_left_alone);
-    tcase_add_test(tc, a_directory_somebody_works_in_is_left_alone);
-    tcase_add_test(tc, what_an_attempt_has_left_is_cleared);
-    tcase_add_test(tc, an_enciphered_one_opens_by_its_secret);
-    return run_cases("backup", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -107,7 +107,7 @@ static const struct {
     {"cais-c1-1970", 0, 0},           {"", 0, 0},
 };
 
-START_TEST(only_our_own_names_are_ours)
+TEST(only_our_own_names_are_ours, .in = "names", .rows = ROWS(names))
 {
     scope(backup_names_fini) struct backup_names ours = {.cluster = "c1", .manager = "m1"};
 
@@ -115,9 +115,8 @@ START_TEST(only_our_own_names_are_ours)
     ck_assert_uint_eq(ours.whole.count, names[_i].whole);
     ck_assert_uint_eq(ours.drafts.count, names[_i].drafts);
 }
-END_TEST
 
-START_TEST(a_manager_with_a_long_name_knows_its_files)
+TEST(a_manager_with_a_long_name_knows_its_files, .in = "names")
 {
     scope(text_free) char *manager = mem_format("%0255d", 1);
     scope(text_free) char *name = backup_name("c1", manager, 0);
@@ -127,9 +126,8 @@ START_TEST(a_manager_with_a_long_name_knows_its_files)
     backup_names_add(&ours, name);
     ck_assert_uint_eq(ours.whole.count, 1);
 }
-END_TEST
 
-START_TEST(the_new_one_stays_whatever_the_clock_has_said)
+TEST(the_new_one_stays_whatever_the_clock_has_said)
 {
     scope(backup_names_fini) struct backup_names kept = {0};
 
@@ -145,9 +143,8 @@ START_TEST(the_new_one_stays_whatever_the_clock_has_said)
     ck_assert_holds(
         own, NAME("02", "m2") " " NAME("03", "m1") " " NAME("04", "m1") " " NAME("21", "m1"));
 }
-END_TEST
 
-START_TEST(the_one_that_is_being_copied_is_spared)
+TEST(the_one_that_is_being_copied_is_spared)
 {
     scope(backup_names_fini) struct backup_names kept = {0};
 
@@ -159,9 +156,8 @@ START_TEST(the_one_that_is_being_copied_is_spared)
     ck_assert_str_eq(kept.whole.names[1], NAME("02", "m1"));
     ck_assert_holds(own, NAME("02", "m1") " " NAME("04", "m1"));
 }
-END_TEST
 
-START_TEST(nothing_is_removed_for_a_backup_that_is_gone)
+TEST(nothing_is_removed_for_a_backup_that_is_gone)
 {
     scope(backup_names_fini) struct backup_names kept = {0};
 
@@ -171,9 +167,8 @@ START_TEST(nothing_is_removed_for_a_backup_that_is_gone)
                       "is gone");
     ck_assert_holds(own, NAME("01", "m1") " " NAME("02", "m1"));
 }
-END_TEST
 
-START_TEST(an_enciphered_one_is_verified_within)
+TEST(an_enciphered_one_is_verified_within)
 {
     scope(disk_lock_free) struct disk_lock *lock =
         disk_lock_new((struct bytes){"12345678", 8}, NULL);
@@ -182,9 +177,8 @@ START_TEST(an_enciphered_one_is_verified_within)
     ck_assert(made->enciphered);
     ck_assert_uint_eq(made->index, 7);
 }
-END_TEST
 
-START_TEST(a_failure_leaves_no_file_and_replaces_none)
+TEST(a_failure_leaves_no_file_and_replaces_none)
 {
     State__Backup *made = NULL;
 
@@ -195,9 +189,8 @@ START_TEST(a_failure_leaves_no_file_and_replaces_none)
     ck_assert_ptr_null(made);
     ck_assert_holds(own, NAME("01", "m1"));
 }
-END_TEST
 
-START_TEST(a_backup_leaves_the_state_its_space)
+TEST(a_backup_leaves_the_state_its_space, .only_if = unit_is_root)
 {
     State__Backup *made = NULL;
 
@@ -211,9 +204,8 @@ START_TEST(a_backup_leaves_the_state_its_space)
     ck_assert_holds(own, NAME("01", "m1"));
     ck_assert_int_eq(umount(scratch_path("own")), 0);
 }
-END_TEST
 
-START_TEST(a_target_loses_old_copies_and_nothing_else)
+TEST(a_target_loses_old_copies_and_nothing_else)
 {
     scope(backup_record_free) State__Backup *made = make(5, NULL);
     scope(backup_names_fini) struct backup_names copies = {0};
@@ -232,9 +224,8 @@ START_TEST(a_target_loses_old_copies_and_nothing_else)
     ck_assert_holds(far, NAME("01", "m1") " " NAME("03", "m3") " " NAME("05", "m1") " " NAME(
                              "06", "m2") ".part cais-c2-19700101T000000Z-m1.backup notes");
 }
-END_TEST
 
-START_TEST(a_damaged_copy_gets_no_name)
+TEST(a_damaged_copy_gets_no_name)
 {
     scope(backup_record_free) State__Backup *made = make(1, NULL);
 
@@ -242,9 +233,8 @@ START_TEST(a_damaged_copy_gets_no_name)
     ck_assert_problem(backup_target_put(&target, made), "does not have the SHA-256");
     ck_assert_holds(far, "");
 }
-END_TEST
 
-START_TEST(a_directory_that_is_not_mounted_is_not_made)
+TEST(a_directory_that_is_not_mounted_is_not_made)
 {
     scope(backup_record_free) State__Backup *made = make(1, NULL);
 
@@ -252,9 +242,8 @@ START_TEST(a_directory_that_is_not_mounted_is_not_made)
     ck_assert_problem(backup_target_put(&target, made), "cp: ");
     ck_assert_int_eq(access(far, F_OK), -1);
 }
-END_TEST
 
-START_TEST(rclone_gets_its_own_variables_and_not_ours)
+TEST(rclone_gets_its_own_variables_and_not_ours)
 {
     scope(backup_record_free) State__Backup *made = make(1, NULL);
     FILE *script = fopen(scratch_path("rclone"), "we");
@@ -269,25 +258,6 @@ START_TEST(rclone_gets_its_own_variables_and_not_ours)
     target.place = "far:";
     ck_assert_problem(backup_target_put(&target, made), "rclone: [own]");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *naming = tcase_create("names"), *files = tcase_create("files");
-
-    tcase_add_loop_test(naming, only_our_own_names_are_ours, 0, ROWS(names));
-    tcase_add_test(naming, a_manager_with_a_long_name_knows_its_files);
-    tcase_add_checked_fixture(files, open_all, close_all);
-    tcase_add_test(files, the_new_one_stays_whatever_the_clock_has_said);
-    tcase_add_test(files, the_one_that_is_being_copied_is_spared);
-    tcase_add_test(files, nothing_is_removed_for_a_backup_that_is_gone);
-    tcase_add_test(files, an_enciphered_one_is_verified_within);
-    tcase_add_test(files, a_failure_leaves_no_file_and_replaces_none);
-    if (geteuid() == 0) /* It mounts. */
-        tcase_add_test(files, a_backup_leaves_the_state_its_space);
-    tcase_add_test(files, a_target_loses_old_copies_and_nothing_else);
-    tcase_add_test(files, a_damaged_copy_gets_no_name);
-    tcase_add_test(files, a_directory_that_is_not_mounted_is_not_made);
-    tcase_add_test(files, rclone_gets_its_own_variables_and_not_ours);
-    return run_cases("backup_places", naming, files);
-}
+SUITE(.set_up = open_all, .tear_down = close_all);
+CASE("names");

@@ -42,7 +42,7 @@ static void return_zone(void)
     world_return(&world, 2);
 }
 
-START_TEST(a_zone_that_returns_gets_its_share_back)
+TEST(a_zone_that_returns_gets_its_share_back)
 {
     struct world_service *service = add_balanced(12);
 
@@ -64,9 +64,8 @@ START_TEST(a_zone_that_returns_gets_its_share_back)
     ck_assert_uint_eq(world_turn(&world), 0);
     ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER);
 }
-END_TEST
 
-START_TEST(replacements_come_first_whatever_the_minimum_is)
+TEST(replacements_come_first_whatever_the_minimum_is)
 {
     struct world_service *service = add_balanced(6);
 
@@ -77,9 +76,8 @@ START_TEST(replacements_come_first_whatever_the_minimum_is)
     pass(30000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
-END_TEST
 
-START_TEST(few_move_at_a_time)
+TEST(few_move_at_a_time)
 {
     struct world_service *service = add_balanced(60);
     size_t before;
@@ -95,7 +93,6 @@ START_TEST(few_move_at_a_time)
     ck_assert_uint_eq(world.started - before, 3);
     ck_assert_uint_eq(world_running(&world, service), 60);
 }
-END_TEST
 
 /* What has no room beside the desired count, or no wish to, stays as it is. */
 static const struct {
@@ -103,7 +100,7 @@ static const struct {
     uint32_t maximum;
 } still[] = {{false, 200}, {true, 100}, {true, 110}};
 
-START_TEST(who_cannot_or_will_not_stays)
+TEST(who_cannot_or_will_not_stays, .rows = ROWS(still))
 {
     struct world_service *service = add_balanced(6);
 
@@ -116,9 +113,8 @@ START_TEST(who_cannot_or_will_not_stays)
     pass(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "0 3 3");
 }
-END_TEST
 
-START_TEST(a_zone_without_room_is_tried_again)
+TEST(a_zone_without_room_is_tried_again)
 {
     struct world_service *service = add_balanced(6);
     struct world_worker *worker = world_worker(&world, 1);
@@ -135,10 +131,9 @@ START_TEST(a_zone_without_room_is_tried_again)
     pass(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
-END_TEST
 
 /* The service may not run in zone c: by its capacity provider, or by a constraint. */
-START_TEST(a_zone_where_it_could_not_run_does_not_count)
+TEST(a_zone_where_it_could_not_run_does_not_count, .rows = 2)
 {
     static const struct view_share shares[] = {{"blue", 0, 1}};
     struct world_service *service = add_balanced(0);
@@ -172,10 +167,9 @@ START_TEST(a_zone_where_it_could_not_run_does_not_count)
     pass(60000, service, 6);
     ck_assert_str_eq(world_zones(&world, service), "2 2 2");
 }
-END_TEST
 
 /* Whatever comes and goes: once that ends, so do the moves, and the zones are even. */
-START_TEST(it_comes_to_rest)
+TEST(it_comes_to_rest, .rows = 10)
 {
     struct world_service *service = add_balanced(9), *other = add_balanced(20);
     struct rng rng = {0};
@@ -200,19 +194,5 @@ START_TEST(it_comes_to_rest)
     pass(1300000, service, 9);
     ck_assert_uint_eq(world.started, started);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("zones");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_zone_that_returns_gets_its_share_back);
-    tcase_add_test(tc, replacements_come_first_whatever_the_minimum_is);
-    tcase_add_test(tc, few_move_at_a_time);
-    tcase_add_loop_test(tc, who_cannot_or_will_not_stays, 0, sizeof still / sizeof *still);
-    tcase_add_test(tc, a_zone_without_room_is_tried_again);
-    tcase_add_loop_test(tc, a_zone_where_it_could_not_run_does_not_count, 0, 2);
-    tcase_add_loop_test(tc, it_comes_to_rest, 0, 10);
-    return run_cases("balance", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

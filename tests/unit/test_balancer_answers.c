@@ -20,7 +20,7 @@ static const char processes[] =
     "3150            worker          2               0d00h00m09s     2.6.12-1+deb12u4\n"
     "# programs\n\n";
 
-START_TEST(processes_are_told_apart)
+TEST(processes_are_told_apart)
 {
     struct processes all;
 
@@ -35,7 +35,6 @@ START_TEST(processes_are_told_apart)
     ck_assert(!processes_read("", &all));
     ck_assert(!processes_read("Unknown command.\n", &all));
 }
-END_TEST
 
 static const char servers[] =
     "# pxname,svname,scur,econ,last_chk,status,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,req_tot,addr,"
@@ -71,7 +70,7 @@ static void take_traffic(void *context, const struct traffic_row *row)
 
 static const struct stat_reader reader = {take, take_traffic, NULL};
 
-START_TEST(servers_are_read_by_the_names_of_columns)
+TEST(servers_are_read_by_the_names_of_columns)
 {
     ck_assert(stat_read(servers, &reader));
     ck_assert_uint_eq(row_count, 3);
@@ -85,9 +84,8 @@ START_TEST(servers_are_read_by_the_names_of_columns)
     ck_assert(!stat_read("# pxname,svname,\n", &reader));
     ck_assert(!stat_read("Can't find the target PID\n", &reader));
 }
-END_TEST
 
-START_TEST(answers_of_targets_are_told_from_haproxy_s_own)
+TEST(answers_of_targets_are_told_from_haproxy_s_own)
 {
     ck_assert(stat_read(servers, &reader));
     ck_assert_uint_eq(counted_count, 4);
@@ -100,9 +98,8 @@ START_TEST(answers_of_targets_are_told_from_haproxy_s_own)
     ck_assert_uint_eq(counted[1].seq, 8);
     ck_assert_uint_eq(counted[1].answers[0], 1);
 }
-END_TEST
 
-START_TEST(connections_bytes_and_dropped_lines_are_read)
+TEST(connections_bytes_and_dropped_lines_are_read)
 {
     ck_assert(stat_read(servers, &reader));
     ck_assert_uint_eq(counted[0].connections, 8);
@@ -114,10 +111,9 @@ START_TEST(connections_bytes_and_dropped_lines_are_read)
     ck_assert_int_eq(counted[3].of, TRAFFIC_OF_PROCESS);
     ck_assert_uint_eq(counted[3].dropped_lines, 13);
 }
-END_TEST
 
 /* However an answer is cut off, it is read without a fault, and says nothing that it did not. */
-START_TEST(half_an_answer_is_harmless)
+TEST(half_an_answer_is_harmless)
 {
     struct processes all;
 
@@ -134,7 +130,6 @@ START_TEST(half_an_answer_is_harmless)
         stat_read(part, &reader);
     }
 }
-END_TEST
 
 /* ---- health checks */
 
@@ -160,7 +155,7 @@ static const struct {
      CHECK_GOOD},
 };
 
-START_TEST(an_answer_is_judged_as_soon_as_it_can_be)
+TEST(an_answer_is_judged_as_soon_as_it_can_be, .rows = ROWS(answers))
 {
     const struct probe_config config = {
         .matcher = answers[_i].matcher, .way = answers[_i].way, .is_grpc = answers[_i].is_grpc};
@@ -174,9 +169,8 @@ START_TEST(an_answer_is_judged_as_soon_as_it_can_be)
     else
         ck_assert_int_eq(answers[_i].result, MORE);
 }
-END_TEST
 
-START_TEST(a_path_cannot_end_a_request)
+TEST(a_path_cannot_end_a_request)
 {
     const struct probe_config config = {
         .address = "10.0.0.1", .port = 80, .path = "/a b\r\nX: \xc3\xa4", .matcher = "200"};
@@ -185,19 +179,4 @@ START_TEST(a_path_cannot_end_a_request)
     probe_request(&request, &config);
     ck_assert_ptr_nonnull(strstr(buffer_text(&request),
                                  "GET /a%20b%0D%0AX:%20%C3%A4 HTTP/1.1\r\nHost: 10.0.0.1:80\r\n"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_answers");
-
-    tcase_add_test(cases, processes_are_told_apart);
-    tcase_add_test(cases, servers_are_read_by_the_names_of_columns);
-    tcase_add_test(cases, answers_of_targets_are_told_from_haproxy_s_own);
-    tcase_add_test(cases, connections_bytes_and_dropped_lines_are_read);
-    tcase_add_test(cases, half_an_answer_is_harmless);
-    tcase_add_loop_test(cases, an_answer_is_judged_as_soon_as_it_can_be, 0, ROWS(answers));
-    tcase_add_test(cases, a_path_cannot_end_a_request);
-    return run_cases("balancer_answers", cases);
 }

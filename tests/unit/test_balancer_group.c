@@ -31,7 +31,7 @@ static const struct {
     {"a process that was replaced does not answer", false, 0, false, 0, true, false},
 };
 
-START_TEST(a_target_is_idle_when_no_process_can_reach_it)
+TEST(a_target_is_idle_when_no_process_can_reach_it, .rows = ROWS(rows))
 {
     struct seen_row seen_rows[] = {
         {NEW, {1, 0, "127.0.0.1", PORT, rows[_i].sessions, rows[_i].is_open}},
@@ -61,13 +61,4 @@ START_TEST(a_target_is_idle_when_no_process_can_reach_it)
     node_group_fini(&group);
     balancer__configuration__free_unpacked(made, NULL);
     loop_tear_down();
-}
-END_TEST
-
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_group");
-
-    tcase_add_loop_test(cases, a_target_is_idle_when_no_process_can_reach_it, 0, ROWS(rows));
-    return run_cases("balancer_group", cases);
 }

@@ -118,7 +118,7 @@ static const char *logged(void)
     return RUN("find", scratch, "-name", "access.stdout.log", "-exec", "cat", "{}", "+");
 }
 
-START_TEST(an_access_log_says_how_a_request_was_enciphered)
+TEST(an_access_log_says_how_a_request_was_enciphered)
 {
     Balancer__Configuration *made = with_tls("HTTPS");
 
@@ -132,9 +132,8 @@ START_TEST(an_access_log_says_how_a_request_was_enciphered)
     ck_assert_ptr_nonnull(strstr(logged(), " \"a.example\" \"-\" 0 "));
     ck_assert_ptr_nonnull(strstr(logged(), " \"fixed-response\" "));
 }
-END_TEST
 
-START_TEST(certificates_are_chosen_by_name_and_renewed_without_a_reload)
+TEST(certificates_are_chosen_by_name_and_renewed_without_a_reload)
 {
     scope(text_free) char *before = NULL;
     Balancer__Configuration *made;
@@ -160,9 +159,8 @@ START_TEST(certificates_are_chosen_by_name_and_renewed_without_a_reload)
     serve(3, made);
     ck_assert_str_eq(shown("b.example"), before);
 }
-END_TEST
 
-START_TEST(a_listener_whose_certificate_is_missing_keeps_no_other_from_being_served)
+TEST(a_listener_whose_certificate_is_missing_keeps_no_other_from_being_served)
 {
     Balancer__Configuration *made = with_tls("HTTPS");
 
@@ -172,7 +170,6 @@ START_TEST(a_listener_whose_certificate_is_missing_keeps_no_other_from_being_ser
     ck_assert_ptr_nonnull(strstr(ask(PORT + 1, "/"), "open"));
     ck_assert_str_eq(ask(PORT, "/"), "");
 }
-END_TEST
 
 static Balancer__Configuration *with_damage(void)
 {
@@ -195,16 +192,15 @@ static void expect_refusal(void)
     balancer__balance_request__free_unpacked(all, NULL);
 }
 
-START_TEST(what_haproxy_refuses_keeps_no_other_listener_from_being_served)
+TEST(what_haproxy_refuses_keeps_no_other_listener_from_being_served)
 {
     serve(1, with_damage());
     expect_refusal();
     serve(2, with_tls("HTTPS"));
     ck_assert(is_of(shown("b.example"), "b.example"));
 }
-END_TEST
 
-START_TEST(what_haproxy_refuses_later_is_left_out_alone)
+TEST(what_haproxy_refuses_later_is_left_out_alone)
 {
     Balancer__Configuration *made = configuration();
 
@@ -213,7 +209,6 @@ START_TEST(what_haproxy_refuses_later_is_left_out_alone)
     serve(2, with_damage());
     expect_refusal();
 }
-END_TEST
 
 /* ---- targets that speak TLS or HTTP/2: the node's own listeners */
 
@@ -226,7 +221,7 @@ static const struct {
     {"HTTP", "HTTP2", PORT + 1},
 };
 
-START_TEST(targets_are_checked_and_asked_in_their_own_way)
+TEST(targets_are_checked_and_asked_in_their_own_way)
 {
     Balancer__Configuration *made = with_tls("HTTPS");
 
@@ -250,7 +245,6 @@ START_TEST(targets_are_checked_and_asked_in_their_own_way)
     for (size_t i = 0; i < ROWS(ways); i++)
         until_says(PORT + 10 + (unsigned)i, "\r\n\r\nsecret");
 }
-END_TEST
 
 /* ---- TCP */
 
@@ -271,19 +265,18 @@ static Balancer__Configuration *with_tcp(const char *check)
     return made;
 }
 
-START_TEST(tcp_listeners_pass_on_bytes)
+TEST(tcp_listeners_pass_on_bytes)
 {
     serve(1, with_tcp("TCP"));
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
     ck_assert_ptr_null(strcasestr(one.last, "x-forwarded-for"));
 }
-END_TEST
 
 /* ---- connections that last */
 
 /* The answer to a request with `Upgrade` is 101, and from then on the target says what it hears. */
-START_TEST(a_websocket_lives_while_its_target_drains_and_through_a_reload)
+TEST(a_websocket_lives_while_its_target_drains_and_through_a_reload)
 {
     Balancer__Configuration *made[3];
     struct client socket;
@@ -315,9 +308,8 @@ START_TEST(a_websocket_lives_while_its_target_drains_and_through_a_reload)
     client_close(&socket);
     loop_until(is_idle(node, 1));
 }
-END_TEST
 
-START_TEST(what_is_left_at_a_target_that_has_gone_is_cut)
+TEST(what_is_left_at_a_target_that_has_gone_is_cut)
 {
     Balancer__Configuration *made[2];
     struct client socket;
@@ -338,21 +330,5 @@ START_TEST(what_is_left_at_a_target_that_has_gone_is_cut)
     client_close(&socket);
     until_answers(PORT, TWO);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_lines");
-
-    tcase_add_checked_fixture(cases, set_up, tear_down);
-    tcase_add_test(cases, an_access_log_says_how_a_request_was_enciphered);
-    tcase_add_test(cases, certificates_are_chosen_by_name_and_renewed_without_a_reload);
-    tcase_add_test(cases, a_listener_whose_certificate_is_missing_keeps_no_other_from_being_served);
-    tcase_add_test(cases, what_haproxy_refuses_keeps_no_other_listener_from_being_served);
-    tcase_add_test(cases, what_haproxy_refuses_later_is_left_out_alone);
-    tcase_add_test(cases, targets_are_checked_and_asked_in_their_own_way);
-    tcase_add_test(cases, tcp_listeners_pass_on_bytes);
-    tcase_add_test(cases, a_websocket_lives_while_its_target_drains_and_through_a_reload);
-    tcase_add_test(cases, what_is_left_at_a_target_that_has_gone_is_cut);
-    return run_cases("balancer_lines", cases);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -67,7 +67,7 @@ static Balancer__Configuration *with(unsigned first, unsigned second, bool first
     return made;
 }
 
-START_TEST(requests_go_to_all_targets)
+TEST(requests_go_to_all_targets)
 {
     unsigned seen_one = 0, seen_two = 0;
 
@@ -84,7 +84,6 @@ START_TEST(requests_go_to_all_targets)
     ck_assert_uint_eq(seen_one, 5);
     ck_assert_uint_eq(seen_two, 5);
 }
-END_TEST
 
 /* How often the group's targets answered 2xx, as the node tells it; -1: nothing yet. */
 static int64_t counted(void)
@@ -98,7 +97,7 @@ static int64_t counted(void)
     return count;
 }
 
-START_TEST(requests_are_counted_though_haproxy_is_reloaded)
+TEST(requests_are_counted_though_haproxy_is_reloaded)
 {
     Balancer__Configuration *more = with(ONE, 0, false);
     unsigned before;
@@ -120,9 +119,8 @@ START_TEST(requests_are_counted_though_haproxy_is_reloaded)
     loop_until(counted() >= one.requests - before);
     ck_assert_int_le(counted(), one.requests);
 }
-END_TEST
 
-START_TEST(a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer)
+TEST(a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer)
 {
     struct client slow;
 
@@ -143,9 +141,8 @@ START_TEST(a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer)
     ck_assert_ptr_nonnull(strstr(buffer_text(&slow.answer), "200 "));
     client_close(&slow);
 }
-END_TEST
 
-START_TEST(a_target_is_not_idle_while_haproxy_is_told_to_open_it)
+TEST(a_target_is_not_idle_while_haproxy_is_told_to_open_it)
 {
     node_use(node, 1, with(ONE, TWO, false));
     until_answers(PORT, ONE);
@@ -161,10 +158,9 @@ START_TEST(a_target_is_not_idle_while_haproxy_is_told_to_open_it)
     for (int i = 0; i < 4; i++)
         ck_assert_uint_eq(who_answers(PORT), TWO);
 }
-END_TEST
 
 /* As a HAProxy has it that an earlier version of Cais has started. */
-START_TEST(targets_change_though_the_worker_has_no_socket)
+TEST(targets_change_though_the_worker_has_no_socket)
 {
     scope(text_free) char *socket = mem_format("%s/" WORKER_SOCKET, scratch);
 
@@ -174,9 +170,8 @@ START_TEST(targets_change_though_the_worker_has_no_socket)
     node_use(node, 2, with(0, TWO, false));
     until_answers(PORT, TWO);
 }
-END_TEST
 
-START_TEST(a_new_target_is_asked_before_it_serves)
+TEST(a_new_target_is_asked_before_it_serves)
 {
     server_close(&two);
     node_use(node, 1, with(ONE, 0, false));
@@ -189,7 +184,6 @@ START_TEST(a_new_target_is_asked_before_it_serves)
     until_answers(PORT, TWO);
     ck_assert_uint_gt(two.checks, 0);
 }
-END_TEST
 
 /* TWO's group has all requests from the second configuration on, and ONE drains. */
 static Balancer__Configuration *shifted(bool is_over)
@@ -216,7 +210,7 @@ static Balancer__Configuration *shifted(bool is_over)
     return made;
 }
 
-START_TEST(requests_go_to_another_group_without_a_gap)
+TEST(requests_go_to_another_group_without_a_gap)
 {
     two.status = 500; /* This node finds it unhealthy later than another has found it healthy. */
     node_use(node, 1, shifted(false));
@@ -226,10 +220,9 @@ START_TEST(requests_go_to_another_group_without_a_gap)
         ck_assert_uint_ne(who_answers(PORT), 0);
     ck_assert_uint_eq(who_answers(PORT), TWO);
 }
-END_TEST
 
 /* HAProxy is not reloaded at once, since it was just now. */
-START_TEST(they_do_so_when_it_takes_a_reload)
+TEST(they_do_so_when_it_takes_a_reload)
 {
     Balancer__Configuration *made = shifted(true);
 
@@ -243,10 +236,9 @@ START_TEST(they_do_so_when_it_takes_a_reload)
         ck_assert_uint_ne(who_answers(PORT), 0);
     until_answers(PORT, TWO);
 }
-END_TEST
 
 /* As of a network load balancer. */
-START_TEST(connections_are_shared_by_weight)
+TEST(connections_are_shared_by_weight)
 {
     Balancer__Configuration *made = shifted(false);
     const Elbv2__ForwardActionConfig *forward =
@@ -266,9 +258,8 @@ START_TEST(connections_are_shared_by_weight)
     ck_assert_uint_gt(of_two, 150); /* 180, and seven standard deviations less. */
     ck_assert_uint_lt(of_two, 200);
 }
-END_TEST
 
-START_TEST(a_killed_haproxy_comes_back)
+TEST(a_killed_haproxy_comes_back)
 {
     pid_t first;
 
@@ -279,10 +270,9 @@ START_TEST(a_killed_haproxy_comes_back)
     find_master(first);
     until_answers(PORT, ONE);
 }
-END_TEST
 
 /* As `cais lab fail-zone` and `lab down` do it; the node is none the wiser. */
-START_TEST(a_power_cut_takes_haproxy_too)
+TEST(a_power_cut_takes_haproxy_too)
 {
     pid_t first;
 
@@ -294,11 +284,10 @@ START_TEST(a_power_cut_takes_haproxy_too)
     ck_assert_int_ne(find_master(first), first);
     until_answers(PORT, ONE);
 }
-END_TEST
 
 /* With the leader's word it never serves the old target, and without that word it serves at last.
  */
-START_TEST(after_a_power_cut_a_node_waits_a_moment_for_its_targets)
+TEST(after_a_power_cut_a_node_waits_a_moment_for_its_targets, .rows = 2)
 {
     uint64_t opened_ms;
 
@@ -314,10 +303,9 @@ START_TEST(after_a_power_cut_a_node_waits_a_moment_for_its_targets)
         node_use(node, 2, with(0, TWO, false));
     until_answers(PORT, _i ? TWO : ONE);
 }
-END_TEST
 
 /* It died when it had written the file, and HAProxy had not read it. */
-START_TEST(what_an_agent_left_undone_the_next_one_does)
+TEST(what_an_agent_left_undone_the_next_one_does)
 {
     Balancer__Configuration *made = with(ONE, 0, false);
     struct buffer file = {0};
@@ -339,9 +327,8 @@ START_TEST(what_an_agent_left_undone_the_next_one_does)
     node_use(node, 3, made);
     until_answers(PORT + 1, ONE);
 }
-END_TEST
 
-START_TEST(without_listeners_there_is_nothing_to_run)
+TEST(without_listeners_there_is_nothing_to_run)
 {
     node_use(node, 1, configuration());
     loop_until(node_version(node) == 1);
@@ -349,9 +336,8 @@ START_TEST(without_listeners_there_is_nothing_to_run)
     node_use(node, 2, with(ONE, 0, false));
     until_answers(PORT, ONE);
 }
-END_TEST
 
-START_TEST(haproxy_and_its_connections_outlive_the_agent)
+TEST(haproxy_and_its_connections_outlive_the_agent)
 {
     struct client slow;
     pid_t before;
@@ -378,10 +364,9 @@ START_TEST(haproxy_and_its_connections_outlive_the_agent)
     for (int i = 0; i < 5; i++)
         ck_assert_uint_eq(who_answers(PORT), ONE);
 }
-END_TEST
 
 /* HAProxy cannot start, since its directory's socket is no file that it may replace. */
-START_TEST(a_node_that_does_not_serve_calls_no_target_healthy)
+TEST(a_node_that_does_not_serve_calls_no_target_healthy)
 {
     ck_assert_int_eq(mkdir(scratch_path("probe.sock"), 0700), 0);
     node_use(node, 1, with(ONE, 0, false));
@@ -395,10 +380,9 @@ START_TEST(a_node_that_does_not_serve_calls_no_target_healthy)
     until_answers(PORT, ONE);
     loop_until(count_healthy(node) == 1);
 }
-END_TEST
 
 /* Both targets get every second request at first. */
-START_TEST(a_target_that_dies_costs_no_answer_but_of_what_may_have_been_done)
+TEST(a_target_that_dies_costs_no_answer_but_of_what_may_have_been_done)
 {
     unsigned lost = 0;
 
@@ -416,9 +400,8 @@ START_TEST(a_target_that_dies_costs_no_answer_but_of_what_may_have_been_done)
     ck_assert_uint_eq(one.requests, 5);
     ck_assert_uint_eq(two.requests, 5);
 }
-END_TEST
 
-START_TEST(a_target_that_takes_no_connection_costs_no_answer)
+TEST(a_target_that_takes_no_connection_costs_no_answer)
 {
     Balancer__Configuration *made = with(ONE, TWO, false);
 
@@ -435,9 +418,8 @@ START_TEST(a_target_that_takes_no_connection_costs_no_answer)
     }
     server_open(&one, ONE);
 }
-END_TEST
 
-START_TEST(with_no_healthy_target_all_get_requests)
+TEST(with_no_healthy_target_all_get_requests)
 {
     Balancer__Configuration *made = with(ONE, TWO, false);
 
@@ -448,9 +430,8 @@ START_TEST(with_no_healthy_target_all_get_requests)
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
 }
-END_TEST
 
-START_TEST(a_listener_whose_port_is_taken_keeps_no_other_from_being_served)
+TEST(a_listener_whose_port_is_taken_keeps_no_other_from_being_served)
 {
     struct target_server taken;
     Balancer__BalanceRequest *all = MAKE(Balancer__BalanceRequest, balancer__balance_request);
@@ -469,32 +450,5 @@ START_TEST(a_listener_whose_port_is_taken_keeps_no_other_from_being_served)
     server_close(&taken);
     until_answers(PORT + 1, ONE);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_node");
-
-    tcase_add_checked_fixture(cases, set_up, tear_down);
-    tcase_add_test(cases, requests_go_to_all_targets);
-    tcase_add_test(cases, requests_are_counted_though_haproxy_is_reloaded);
-    tcase_add_test(cases, a_target_that_drains_gets_nothing_new_and_is_idle_at_its_last_answer);
-    tcase_add_test(cases, a_target_is_not_idle_while_haproxy_is_told_to_open_it);
-    tcase_add_test(cases, targets_change_though_the_worker_has_no_socket);
-    tcase_add_test(cases, a_new_target_is_asked_before_it_serves);
-    tcase_add_test(cases, a_node_that_does_not_serve_calls_no_target_healthy);
-    tcase_add_test(cases, requests_go_to_another_group_without_a_gap);
-    tcase_add_test(cases, they_do_so_when_it_takes_a_reload);
-    tcase_add_test(cases, connections_are_shared_by_weight);
-    tcase_add_test(cases, a_killed_haproxy_comes_back);
-    tcase_add_test(cases, a_power_cut_takes_haproxy_too);
-    tcase_add_loop_test(cases, after_a_power_cut_a_node_waits_a_moment_for_its_targets, 0, 2);
-    tcase_add_test(cases, what_an_agent_left_undone_the_next_one_does);
-    tcase_add_test(cases, without_listeners_there_is_nothing_to_run);
-    tcase_add_test(cases, haproxy_and_its_connections_outlive_the_agent);
-    tcase_add_test(cases, a_target_that_dies_costs_no_answer_but_of_what_may_have_been_done);
-    tcase_add_test(cases, a_target_that_takes_no_connection_costs_no_answer);
-    tcase_add_test(cases, with_no_healthy_target_all_get_requests);
-    tcase_add_test(cases, a_listener_whose_port_is_taken_keeps_no_other_from_being_served);
-    return run_cases("balancer_node", cases);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -114,7 +114,7 @@ static uint64_t own(enum own_answer kind)
     return listener->n_own_answers > 0 ? listener->own_answers[kind] : 0;
 }
 
-START_TEST(each_answer_at_a_quiet_node_is_timed)
+TEST(each_answer_at_a_quiet_node_is_timed)
 {
     enum { SLOW_MS = 150 };
     struct client slow;
@@ -138,11 +138,10 @@ START_TEST(each_answer_at_a_quiet_node_is_timed)
     ck_assert_uint_ge(measurements_group(measured, GROUP)->new_connections, 1);
     ck_assert_uint_eq(own(OWN_4XX) + own(OWN_5XX), 0);
 }
-END_TEST
 
 /* The lines stand for all answers. Each stands for a few dozen at most, so the sum is off by a
  * third a few times in a million. */
-START_TEST(lines_of_a_busy_node_stand_for_all_answers)
+TEST(lines_of_a_busy_node_stand_for_all_answers)
 {
     enum { REQUESTS = 3000 };
 
@@ -154,9 +153,8 @@ START_TEST(lines_of_a_busy_node_stand_for_all_answers)
     ck_assert_uint_gt(timed(0), REQUESTS * 2 / 3);
     ck_assert_uint_lt(timed(0), REQUESTS * 4 / 3);
 }
-END_TEST
 
-START_TEST(answers_of_the_load_balancer_are_told_from_those_of_targets)
+TEST(answers_of_the_load_balancer_are_told_from_those_of_targets)
 {
     serve(false);
     one.status = 503;
@@ -170,7 +168,6 @@ START_TEST(answers_of_the_load_balancer_are_told_from_those_of_targets)
     ck_assert_uint_eq(own(OWN_4XX), 1);
     ck_assert_uint_eq(timed(0), 1);
 }
-END_TEST
 
 /* ---- access logs */
 
@@ -227,15 +224,14 @@ static const struct {
      "arn:group/7 \"\\\\x22\" \"-\""},
 };
 
-START_TEST(an_entry_has_the_fields_of_an_alb)
+TEST(an_entry_has_the_fields_of_an_alb, .rows = ROWS(logged))
 {
     serve(true);
     ask_with(PORT, mem_string(logged[_i].request));
     ck_assert_only_entry(logged[_i].entry);
 }
-END_TEST
 
-START_TEST(long_texts_are_cut_and_the_entry_stays_whole)
+TEST(long_texts_are_cut_and_the_entry_stays_whole)
 {
     serve(true);
     ask_with(PORT, mem_format("G%0200d /%04000d HTTP/1.0\r\nHost: %0500d\r\nUser-Agent: %04000d\r\n"
@@ -244,10 +240,9 @@ START_TEST(long_texts_are_cut_and_the_entry_stays_whole)
     ck_assert_only_entry(
         "\"G0{23} http://0{132}:8080/0+ HTTP/1.0\" \"0+\" .* \"200\" \"-\" \"-\"$");
 }
-END_TEST
 
 /* There are more lines than the pipe holds. */
-START_TEST(haproxy_serves_on_while_nobody_reads_and_the_next_agent_logs_what_has_waited)
+TEST(haproxy_serves_on_while_nobody_reads_and_the_next_agent_logs_what_has_waited)
 {
     enum { REQUESTS = 600 };
     scope(text_free) char *path = mem_format("/%01500d", 0);
@@ -261,9 +256,8 @@ START_TEST(haproxy_serves_on_while_nobody_reads_and_the_next_agent_logs_what_has
     loop_until(count_healthy(node) == 1 && read_entries(&entries) > 0);
     ck_assert_uint_lt(read_entries(&entries), REQUESTS);
 }
-END_TEST
 
-START_TEST(other_lines_are_no_requests)
+TEST(other_lines_are_no_requests)
 {
     static const char *const lines[] = {"", "Proxy l3 stopped (cumulated conns: FE: 1, BE: 0).",
                                         "probe g7 200 -- 1 1", "l3 g7 200 -- 1",
@@ -279,21 +273,5 @@ START_TEST(other_lines_are_no_requests)
     ck_assert(request_line_read((char[]){"l3 g7 503 CC -1 -"}, &line));
     ck_assert_uint_eq(line.status, 460);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_requests");
-
-    tcase_add_checked_fixture(cases, set_up, tear_down);
-    tcase_add_test(cases, each_answer_at_a_quiet_node_is_timed);
-    tcase_add_test(cases, lines_of_a_busy_node_stand_for_all_answers);
-    tcase_add_test(cases, answers_of_the_load_balancer_are_told_from_those_of_targets);
-    tcase_add_loop_test(cases, an_entry_has_the_fields_of_an_alb, 0,
-                        sizeof logged / sizeof *logged);
-    tcase_add_test(cases, long_texts_are_cut_and_the_entry_stays_whole);
-    tcase_add_test(cases,
-                   haproxy_serves_on_while_nobody_reads_and_the_next_agent_logs_what_has_waited);
-    tcase_add_test(cases, other_lines_are_no_requests);
-    return run_cases("balancer_requests", cases);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

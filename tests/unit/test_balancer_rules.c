@@ -156,7 +156,7 @@ static const struct {
 };
 
 /* Each row has a listener of its own. */
-START_TEST(conditions_match_what_they_say)
+TEST(conditions_match_what_they_say)
 {
     Balancer__Configuration *made = configuration();
 
@@ -172,9 +172,8 @@ START_TEST(conditions_match_what_they_say)
                       rows[i].field, rows[i].value, rows[i].path, rows[i].headers, answer);
     }
 }
-END_TEST
 
-START_TEST(the_first_rule_that_matches_counts_with_all_its_conditions)
+TEST(the_first_rule_that_matches_counts_with_all_its_conditions)
 {
     Balancer__Configuration *made = configuration();
     Balancer__Listener *listener = add_listener(made, 1, PORT, fixed("404", "none"));
@@ -191,7 +190,6 @@ START_TEST(the_first_rule_that_matches_counts_with_all_its_conditions)
     ck_assert(strncmp(ask(PORT, "/b"), "HTTP/1.1 503", 12) == 0);
     ck_assert(says(ask_with(PORT, request_for("OPTIONS", "*", "")), "none"));
 }
-END_TEST
 
 /* ---- users' texts */
 
@@ -229,7 +227,7 @@ static void expect(unsigned port, const char *path, const char *headers, int byt
         ck_assert_msg(says(answer, text), "byte %02x at %u is refused", byte, port);
 }
 
-START_TEST(every_byte_of_a_text_stays_itself)
+TEST(every_byte_of_a_text_stays_itself)
 {
     Balancer__Configuration *made = configuration();
 
@@ -256,9 +254,8 @@ START_TEST(every_byte_of_a_text_stays_itself)
             expect(NAMES, "/", name, byte);
     }
 }
-END_TEST
 
-START_TEST(an_answer_has_every_byte_of_its_text)
+TEST(an_answer_has_every_byte_of_its_text)
 {
     Balancer__Configuration *made = configuration();
     char body[1025];
@@ -272,7 +269,6 @@ START_TEST(an_answer_has_every_byte_of_its_text)
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "HTTP/1.1 418"));
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "content-type: text/plain\r\n"));
 }
-END_TEST
 
 /* ---- redirects */
 
@@ -307,7 +303,7 @@ static const struct {
      "http://x.example.org:8084/%[src]%%'\"$HOME;?a=1&b"},
 };
 
-START_TEST(redirects_keep_what_they_are_told_to)
+TEST(redirects_keep_what_they_are_told_to)
 {
     Balancer__Configuration *made = configuration();
 
@@ -324,7 +320,6 @@ START_TEST(redirects_keep_what_they_are_told_to)
                       line, answer);
     }
 }
-END_TEST
 
 /* ---- several groups */
 
@@ -371,7 +366,7 @@ static unsigned count_first(unsigned of)
     return count;
 }
 
-START_TEST(weights_change_without_a_reload)
+TEST(weights_change_without_a_reload)
 {
     pid_t before;
 
@@ -389,7 +384,6 @@ START_TEST(weights_change_without_a_reload)
     ck_assert_uint_eq(who_answers(PORT), 0);
     ck_assert_int_eq(find_worker(), before);
 }
-END_TEST
 
 /* The cookie that an answer sets, as a header of the next request. Gives; NULL: none. */
 static char *cookie_of(const char *answer, const char *name)
@@ -407,7 +401,7 @@ static unsigned who_answers_with(const char *headers)
     return body ? (unsigned)strtoul(body + 4, NULL, 10) : 0;
 }
 
-START_TEST(a_client_stays_with_its_group)
+TEST(a_client_stays_with_its_group)
 {
     scope(text_free) char *cookie = NULL;
 
@@ -422,7 +416,6 @@ START_TEST(a_client_stays_with_its_group)
     serve(3, weighted(0, 999, true));
     ck_assert_uint_eq(who_answers_with(cookie), TWO);
 }
-END_TEST
 
 static Balancer__Configuration *sticky(const char *type)
 {
@@ -438,7 +431,7 @@ static Balancer__Configuration *sticky(const char *type)
     return made;
 }
 
-START_TEST(a_client_stays_with_its_target_and_moves_when_that_goes)
+TEST(a_client_stays_with_its_target_and_moves_when_that_goes)
 {
     Balancer__Configuration *less = sticky("lb_cookie");
     scope(text_free) char *cookie = NULL;
@@ -458,9 +451,8 @@ START_TEST(a_client_stays_with_its_target_and_moves_when_that_goes)
     until_answers(PORT, first);
     ck_assert_uint_eq(who_answers_with(cookie), first);
 }
-END_TEST
 
-START_TEST(an_application_s_cookie_keeps_a_client_at_its_target)
+TEST(an_application_s_cookie_keeps_a_client_at_its_target)
 {
     scope(text_free) char *cookie = NULL;
     scope(text_free) char *both = NULL;
@@ -478,11 +470,10 @@ START_TEST(an_application_s_cookie_keeps_a_client_at_its_target)
     }
     ck_assert_uint_eq(others, 10);
 }
-END_TEST
 
 /* ---- headers */
 
-START_TEST(a_target_is_told_who_asks)
+TEST(a_target_is_told_who_asks)
 {
     Balancer__Configuration *made = configuration();
     Balancer__TargetGroup *group = add_group(made, 1);
@@ -498,7 +489,6 @@ START_TEST(a_target_is_told_who_asks)
     ask_with(PORT, request_for("GET", "/", "X-Forwarded-For: 10.1.2.3\r\n"));
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-forwarded-for: 10.1.2.3, 127.0.0.1\r\n"));
 }
-END_TEST
 
 /* ---- attributes */
 
@@ -522,7 +512,7 @@ static const struct {
 };
 
 /* Each listener has one attribute of its own. */
-START_TEST(attributes_of_listeners_do_what_they_say)
+TEST(attributes_of_listeners_do_what_they_say)
 {
     Balancer__Configuration *made = configuration();
     Balancer__TargetGroup *group = add_group(made, 1);
@@ -541,9 +531,8 @@ START_TEST(attributes_of_listeners_do_what_they_say)
                       listeners[i].key, one.last);
     }
 }
-END_TEST
 
-START_TEST(answers_have_the_headers_that_a_listener_adds)
+TEST(answers_have_the_headers_that_a_listener_adds)
 {
     Balancer__Configuration *made = configuration();
     Balancer__Listener *listener = add_listener(made, 1, PORT, fixed("200", "x"));
@@ -556,10 +545,9 @@ START_TEST(answers_have_the_headers_that_a_listener_adds)
                                  "\r\ncontent-security-policy: default-src 'self'; x "
                                  "\"%[src]\" $HOME #\\\r\n"));
 }
-END_TEST
 
 /* With a pause of a second between two requests, the second answer is the last. */
-START_TEST(a_client_s_connection_ends_at_its_age)
+TEST(a_client_s_connection_ends_at_its_age)
 {
     static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
     Balancer__Configuration *made = configuration();
@@ -579,7 +567,6 @@ START_TEST(a_client_s_connection_ends_at_its_age)
     ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "\r\nconnection: close\r\n"));
     client_close(&client);
 }
-END_TEST
 
 static void serve_group_with(uint64_t version, const char *protocol, const char *key,
                              const char *value)
@@ -607,7 +594,7 @@ static const struct {
     {"TCP", "stickiness.enabled", "true"},
 };
 
-START_TEST(haproxy_takes_each_setting_of_a_group)
+TEST(haproxy_takes_each_setting_of_a_group)
 {
     struct client client;
 
@@ -620,9 +607,8 @@ START_TEST(haproxy_takes_each_setting_of_a_group)
     loop_until(strcmp(one.last, "\r\n\r\n") == 0); /* Its signature, up to a NUL. */
     client_close(&client);
 }
-END_TEST
 
-START_TEST(codes_say_whether_there_is_a_target_that_answers)
+TEST(codes_say_whether_there_is_a_target_that_answers)
 {
     Balancer__Configuration *made = configuration();
     Balancer__TargetGroup *group = add_group(made, 1);
@@ -634,27 +620,5 @@ START_TEST(codes_say_whether_there_is_a_target_that_answers)
     ck_assert_int_eq(strncmp(ask(PORT, "/"), "HTTP/1.1 502", 12), 0);
     ck_assert_int_eq(strncmp(ask(PORT + 1, "/"), "HTTP/1.1 503", 12), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_rules");
-
-    tcase_add_checked_fixture(cases, set_up, tear_down);
-    tcase_add_test(cases, conditions_match_what_they_say);
-    tcase_add_test(cases, the_first_rule_that_matches_counts_with_all_its_conditions);
-    tcase_add_test(cases, every_byte_of_a_text_stays_itself);
-    tcase_add_test(cases, an_answer_has_every_byte_of_its_text);
-    tcase_add_test(cases, redirects_keep_what_they_are_told_to);
-    tcase_add_test(cases, weights_change_without_a_reload);
-    tcase_add_test(cases, a_client_stays_with_its_group);
-    tcase_add_test(cases, a_client_stays_with_its_target_and_moves_when_that_goes);
-    tcase_add_test(cases, an_application_s_cookie_keeps_a_client_at_its_target);
-    tcase_add_test(cases, a_target_is_told_who_asks);
-    tcase_add_test(cases, attributes_of_listeners_do_what_they_say);
-    tcase_add_test(cases, answers_have_the_headers_that_a_listener_adds);
-    tcase_add_test(cases, a_client_s_connection_ends_at_its_age);
-    tcase_add_test(cases, haproxy_takes_each_setting_of_a_group);
-    tcase_add_test(cases, codes_say_whether_there_is_a_target_that_answers);
-    return run_cases("balancer_rules", cases);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -90,7 +90,7 @@ static void change(struct rng *rng, struct backend *backend, struct slots *slots
     }
 }
 
-START_TEST(haproxy_gets_there_by_safe_steps)
+TEST(haproxy_gets_there_by_safe_steps, .rows = 20)
 {
     struct backend backend = {0};
     struct slots slots = {.group = 1};
@@ -123,21 +123,10 @@ START_TEST(haproxy_gets_there_by_safe_steps)
     }
     slots_fini(&slots);
 }
-END_TEST
 
-START_TEST(there_is_room_for_twice_the_targets)
+TEST(there_is_room_for_twice_the_targets)
 {
     for (size_t targets = 0; targets < 2000; targets++)
         ck_assert_uint_ge(slots_for(targets), 2 * targets);
     ck_assert_uint_ge(slots_for(0), 20); /* Scaling out from nothing needs no reload. */
-}
-END_TEST
-
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_slots");
-
-    tcase_add_loop_test(cases, haproxy_gets_there_by_safe_steps, 0, 20);
-    tcase_add_test(cases, there_is_room_for_twice_the_targets);
-    return run_cases("balancer_slots", cases);
 }

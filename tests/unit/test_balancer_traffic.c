@@ -52,14 +52,13 @@ static uint64_t see(const struct counted *counted)
 
 #define SEE(...) see((const struct counted[]){__VA_ARGS__, {0}})
 
-START_TEST(what_was_counted_before_the_agent_came_is_not_its_own)
+TEST(what_was_counted_before_the_agent_came_is_not_its_own)
 {
     ck_assert_uint_eq(SEE({1, true, 500}), 0);
     ck_assert_uint_eq(SEE({1, true, 510}), 10);
 }
-END_TEST
 
-START_TEST(a_reload_loses_and_repeats_nothing)
+TEST(a_reload_loses_and_repeats_nothing)
 {
     SEE({1, true, 0});
     ck_assert_uint_eq(SEE({1, true, 100}), 100);
@@ -68,18 +67,16 @@ START_TEST(a_reload_loses_and_repeats_nothing)
     ck_assert_uint_eq(SEE({2, true, 20}), 121);
     ck_assert_uint_eq(SEE({3, true, 1}, {2, true, 20}), 122);
 }
-END_TEST
 
-START_TEST(a_process_that_could_not_be_read_once_is_not_counted_again)
+TEST(a_process_that_could_not_be_read_once_is_not_counted_again)
 {
     SEE({1, true, 0});
     SEE({2, true, 0}, {1, true, 100});
     ck_assert_uint_eq(SEE({2, true, 0}, {1, false, 0}), 100);
     ck_assert_uint_eq(SEE({2, true, 0}, {1, true, 101}), 101);
 }
-END_TEST
 
-START_TEST(the_leader_is_told_sums)
+TEST(the_leader_is_told_sums)
 {
     Balancer__BalanceRequest *request = mem_new(Balancer__BalanceRequest);
 
@@ -94,16 +91,5 @@ START_TEST(the_leader_is_told_sums)
     ck_assert_uint_eq(request->traffic[0]->answers[0], 3);
     balancer__balance_request__free_unpacked(request, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("balancer_traffic");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_counted_before_the_agent_came_is_not_its_own);
-    tcase_add_test(tc, a_reload_loses_and_repeats_nothing);
-    tcase_add_test(tc, a_process_that_could_not_be_read_once_is_not_counted_again);
-    tcase_add_test(tc, the_leader_is_told_sums);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

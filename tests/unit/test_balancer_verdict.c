@@ -26,7 +26,7 @@ static const struct {
     {"a check that nobody made says nothing", "...+.-.-", "???HHHHU"},
 };
 
-START_TEST(health_follows_results)
+TEST(health_follows_results, .rows = ROWS(rows))
 {
     static const char letters[] = {[STATE__HEALTH_STATE__HEALTH_UNKNOWN] = '?',
                                    [STATE__HEALTH_STATE__HEALTH_HEALTHY] = 'H',
@@ -46,9 +46,8 @@ START_TEST(health_follows_results)
         ck_assert_int_eq(has_changed, before != verdict.health);
     }
 }
-END_TEST
 
-START_TEST(a_new_target_is_asked_often_and_judged_slowly)
+TEST(a_new_target_is_asked_often_and_judged_slowly)
 {
     struct verdict verdict = {.health = STATE__HEALTH_STATE__HEALTH_UNKNOWN};
     uint64_t now_ms = 1000, checks = 0;
@@ -64,7 +63,6 @@ START_TEST(a_new_target_is_asked_often_and_judged_slowly)
     ck_assert_uint_eq(verdict_pause_ms(&verdict, &rules), INTERVAL_MS);
     ck_assert_str_eq(check_reason(verdict.last), "Target.FailedHealthChecks");
 }
-END_TEST
 
 static const struct {
     const char *matcher;
@@ -77,19 +75,8 @@ static const struct {
     {"200-", 200, false},       {"200,,", 404, false},  {"0-99", 12, true},
 };
 
-START_TEST(a_matcher_has_its_codes)
+TEST(a_matcher_has_its_codes, .rows = ROWS(codes))
 {
     ck_assert_msg(matcher_has(codes[_i].matcher, codes[_i].code) == codes[_i].has, "%s: %u",
                   codes[_i].matcher, codes[_i].code);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *cases = tcase_create("balancer_verdict");
-
-    tcase_add_loop_test(cases, health_follows_results, 0, ROWS(rows));
-    tcase_add_test(cases, a_new_target_is_asked_often_and_judged_slowly);
-    tcase_add_loop_test(cases, a_matcher_has_its_codes, 0, ROWS(codes));
-    return run_cases("balancer_verdict", cases);
 }

@@ -88,7 +88,7 @@ static Balancer__Configuration *read_it(void)
     return out;
 }
 
-START_TEST(a_node_serves_what_is_in_its_zone)
+TEST(a_node_serves_what_is_in_its_zone)
 {
     Balancer__Configuration *out;
 
@@ -111,9 +111,8 @@ START_TEST(a_node_serves_what_is_in_its_zone)
     ck_assert(out->groups[0]->targets[0]->draining);
     balancer__configuration__free_unpacked(out, NULL);
 }
-END_TEST
 
-START_TEST(of_two_listeners_at_one_port_the_older_is_served)
+TEST(of_two_listeners_at_one_port_the_older_is_served)
 {
     Balancer__Configuration *out;
 
@@ -129,9 +128,8 @@ START_TEST(of_two_listeners_at_one_port_the_older_is_served)
     ck_assert_uint_eq(out->n_groups, 0); /* It is gone, or was never there. */
     balancer__configuration__free_unpacked(out, NULL);
 }
-END_TEST
 
-START_TEST(at_a_shared_address_the_oldest_listener_has_its_port)
+TEST(at_a_shared_address_the_oldest_listener_has_its_port)
 {
     Balancer__Configuration *out;
 
@@ -149,9 +147,8 @@ START_TEST(at_a_shared_address_the_oldest_listener_has_its_port)
     ck_assert_str_eq(out->listeners[2]->shared_address, "127.0.0.1");
     balancer__configuration__free_unpacked(out, NULL);
 }
-END_TEST
 
-START_TEST(a_worker_that_is_no_node_serves_nothing)
+TEST(a_worker_that_is_no_node_serves_nothing)
 {
     Balancer__Configuration *out;
 
@@ -162,16 +159,5 @@ START_TEST(a_worker_that_is_no_node_serves_nothing)
     ck_assert_uint_eq(out->n_listeners, 0);
     balancer__configuration__free_unpacked(out, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("configuration");
-
-    tcase_add_checked_fixture(tc, set_up, world_close);
-    tcase_add_test(tc, a_node_serves_what_is_in_its_zone);
-    tcase_add_test(tc, of_two_listeners_at_one_port_the_older_is_served);
-    tcase_add_test(tc, at_a_shared_address_the_oldest_listener_has_its_port);
-    tcase_add_test(tc, a_worker_that_is_no_node_serves_nothing);
-    return run_cases("balancing_configuration", tc);
-}
+SUITE(.set_up = set_up, .tear_down = world_close);

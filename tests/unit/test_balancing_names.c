@@ -32,13 +32,12 @@ static const struct arn_case arns[] = {
     {NULL, BALANCING_NONE},
 };
 
-START_TEST(an_arn_says_what_it_names)
+TEST(an_arn_says_what_it_names, .rows = ROWS(arns))
 {
     ck_assert_int_eq(balancing_arn_parse(arns[_i].text).kind, arns[_i].kind);
 }
-END_TEST
 
-START_TEST(what_was_written_is_read_again)
+TEST(what_was_written_is_read_again)
 {
     Elbv2__CreateLoadBalancerRequest spec = ELBV2__CREATE_LOAD_BALANCER_REQUEST__INIT;
     State__LoadBalancer balancer = STATE__LOAD_BALANCER__INIT;
@@ -67,7 +66,6 @@ START_TEST(what_was_written_is_read_again)
     ck_assert_str_eq(text, "web-50dc6c495c0c9188.eu-west-1.elb.internal");
     free(text);
 }
-END_TEST
 
 struct attribute_case {
     enum attribute_of of;
@@ -99,15 +97,14 @@ static const struct attribute_case values[] = {
     {OF_TLS_LISTENER, "tcp.idle_timeout.seconds", "350", ATTRIBUTE_IS_UNKNOWN},
 };
 
-START_TEST(attributes_are_checked)
+TEST(attributes_are_checked, .rows = ROWS(values))
 {
     const struct attribute_case *now = &values[_i];
 
     ck_assert_int_eq(attribute_check(now->of, now->key, now->value), now->outcome);
 }
-END_TEST
 
-START_TEST(what_was_not_changed_has_its_default)
+TEST(what_was_not_changed_has_its_default)
 {
     Elbv2__Attribute delay = ELBV2__ATTRIBUTE__INIT, *changed[] = {&delay}, **all = NULL;
     size_t count = 0;
@@ -123,16 +120,4 @@ START_TEST(what_was_not_changed_has_its_default)
     for (size_t i = 0; i < count; i++)
         elbv2__attribute__free_unpacked(all[i], NULL);
     free(all);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("names");
-
-    tcase_add_loop_test(tc, an_arn_says_what_it_names, 0, sizeof arns / sizeof *arns);
-    tcase_add_test(tc, what_was_written_is_read_again);
-    tcase_add_loop_test(tc, attributes_are_checked, 0, sizeof values / sizeof *values);
-    tcase_add_test(tc, what_was_not_changed_has_its_default);
-    return run_cases("balancing", tc);
 }

@@ -125,7 +125,7 @@ static State__HealthState health(void)
     return health;
 }
 
-START_TEST(one_node_that_reaches_a_target_is_enough)
+TEST(one_node_that_reaches_a_target_is_enough)
 {
     say((struct word){1, UNHEALTHY, false});
     say((struct word){2, HEALTHY, false});
@@ -133,9 +133,8 @@ START_TEST(one_node_that_reaches_a_target_is_enough)
     put_target(HEALTHY, 0);
     ck_assert_int_eq(health(), UNKNOWN);
 }
-END_TEST
 
-START_TEST(a_target_is_unhealthy_if_all_say_so)
+TEST(a_target_is_unhealthy_if_all_say_so)
 {
     say((struct word){1, UNHEALTHY, false});
     say((struct word){2, UNKNOWN, false});
@@ -143,9 +142,8 @@ START_TEST(a_target_is_unhealthy_if_all_say_so)
     say((struct word){2, UNHEALTHY, false});
     ck_assert_int_eq(health(), UNHEALTHY);
 }
-END_TEST
 
-START_TEST(a_node_that_has_yet_to_hear_of_a_target_is_waited_for)
+TEST(a_node_that_has_yet_to_hear_of_a_target_is_waited_for)
 {
     say((struct word){1, UNHEALTHY, false});
     say_nothing(2, 1);
@@ -153,9 +151,8 @@ START_TEST(a_node_that_has_yet_to_hear_of_a_target_is_waited_for)
     say_nothing(2, 2);
     ck_assert_int_eq(health(), UNHEALTHY);
 }
-END_TEST
 
-START_TEST(a_new_target_is_healthy_when_all_nodes_are_sure)
+TEST(a_new_target_is_healthy_when_all_nodes_are_sure)
 {
     bool drained;
 
@@ -168,16 +165,14 @@ START_TEST(a_new_target_is_healthy_when_all_nodes_are_sure)
     say((struct word){2, UNHEALTHY, false});
     ck_assert_int_eq(health(), HEALTHY);
 }
-END_TEST
 
-START_TEST(while_nobody_speaks_nothing_changes)
+TEST(while_nobody_speaks_nothing_changes)
 {
     put_target(HEALTHY, 0);
     ck_assert_int_eq(health(), UNKNOWN);
 }
-END_TEST
 
-START_TEST(a_new_leader_waits_until_all_nodes_have_called)
+TEST(a_new_leader_waits_until_all_nodes_have_called)
 {
     bool drained;
 
@@ -185,9 +180,8 @@ START_TEST(a_new_leader_waits_until_all_nodes_have_called)
     ck_assert_int_eq(decide_at(LATER_MS - 1, &drained), UNKNOWN);
     ck_assert_int_eq(decide_at(LATER_MS, &drained), UNHEALTHY);
 }
-END_TEST
 
-START_TEST(a_silent_node_is_forgotten)
+TEST(a_silent_node_is_forgotten)
 {
     bool drained;
 
@@ -197,7 +191,6 @@ START_TEST(a_silent_node_is_forgotten)
     ck_assert_int_eq(decide_at(LATER_MS + NODE_SILENT_MS, &drained), UNKNOWN);
     ck_assert_int_eq(decide_at(LATER_MS + NODE_SILENT_MS + 1, &drained), UNHEALTHY);
 }
-END_TEST
 
 static bool is_drained(uint64_t now_ms)
 {
@@ -207,7 +200,7 @@ static bool is_drained(uint64_t now_ms)
     return drained;
 }
 
-START_TEST(a_target_drains_until_no_node_has_a_request_at_it)
+TEST(a_target_drains_until_no_node_has_a_request_at_it)
 {
     put_target(HEALTHY, LATER_MS + 1000);
     say((struct word){1, HEALTHY, true});
@@ -216,18 +209,16 @@ START_TEST(a_target_drains_until_no_node_has_a_request_at_it)
     say((struct word){2, UNHEALTHY, true});
     ck_assert(is_drained(LATER_MS));
 }
-END_TEST
 
-START_TEST(a_target_drains_no_longer_than_its_time)
+TEST(a_target_drains_no_longer_than_its_time)
 {
     put_target(HEALTHY, LATER_MS + 1000);
     say((struct word){1, HEALTHY, false});
     ck_assert(!is_drained(LATER_MS + 999));
     ck_assert(is_drained(LATER_MS + 1000));
 }
-END_TEST
 
-START_TEST(a_target_drains_even_if_its_machine_is_gone)
+TEST(a_target_drains_even_if_its_machine_is_gone)
 {
     bool drained;
 
@@ -236,9 +227,8 @@ START_TEST(a_target_drains_even_if_its_machine_is_gone)
     (void)decide_at(LATER_MS + 10, &drained);
     ck_assert(drained);
 }
-END_TEST
 
-START_TEST(a_node_that_may_still_send_requests_is_waited_for)
+TEST(a_node_that_may_still_send_requests_is_waited_for)
 {
     put_target(HEALTHY, LATER_MS + 1000);
     say_nothing(1, 1);
@@ -246,42 +236,20 @@ START_TEST(a_node_that_may_still_send_requests_is_waited_for)
     say_nothing(1, 2);
     ck_assert(is_drained(LATER_MS));
 }
-END_TEST
 
-START_TEST(without_nodes_nothing_drains)
+TEST(without_nodes_nothing_drains)
 {
     put_target(HEALTHY, LATER_MS + 1000);
     ck_assert(!is_drained(LATER_MS - 1));
     ck_assert(is_drained(LATER_MS));
 }
-END_TEST
 
-START_TEST(only_what_differs_is_news)
+TEST(only_what_differs_is_news)
 {
     ck_assert(say_at((struct word){1, UNKNOWN, false}, LATER_MS));
     ck_assert(!say_at((struct word){1, UNKNOWN, false}, LATER_MS + 1));
     ck_assert(say_at((struct word){1, UNKNOWN, true}, LATER_MS + 2));
     ck_assert(say_at((struct word){1, HEALTHY, true}, LATER_MS + 3));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("verdicts");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, one_node_that_reaches_a_target_is_enough);
-    tcase_add_test(tc, a_target_is_unhealthy_if_all_say_so);
-    tcase_add_test(tc, a_node_that_has_yet_to_hear_of_a_target_is_waited_for);
-    tcase_add_test(tc, a_new_target_is_healthy_when_all_nodes_are_sure);
-    tcase_add_test(tc, while_nobody_speaks_nothing_changes);
-    tcase_add_test(tc, a_new_leader_waits_until_all_nodes_have_called);
-    tcase_add_test(tc, a_silent_node_is_forgotten);
-    tcase_add_test(tc, a_target_drains_until_no_node_has_a_request_at_it);
-    tcase_add_test(tc, a_target_drains_no_longer_than_its_time);
-    tcase_add_test(tc, a_target_drains_even_if_its_machine_is_gone);
-    tcase_add_test(tc, a_node_that_may_still_send_requests_is_waited_for);
-    tcase_add_test(tc, without_nodes_nothing_drains);
-    tcase_add_test(tc, only_what_differs_is_news);
-    return run_cases("balancing_verdicts", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

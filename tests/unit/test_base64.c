@@ -15,7 +15,7 @@ static const char *const pairs[][2] = {
     {"foobar", "Zm9vYmFy"},
 };
 
-START_TEST(bytes_become_a_text_and_the_same_bytes_again)
+TEST(bytes_become_a_text_and_the_same_bytes_again, .rows = ROWS(pairs))
 {
     scope(buffer_fini) struct buffer text = {0}, bytes = {0};
     const char *from = pairs[_i][0];
@@ -25,9 +25,8 @@ START_TEST(bytes_become_a_text_and_the_same_bytes_again)
     ck_assert(base64_read(buffer_text(&text), &bytes));
     ck_assert_str_eq(buffer_text(&bytes), from);
 }
-END_TEST
 
-START_TEST(every_byte_comes_back)
+TEST(every_byte_comes_back)
 {
     scope(buffer_fini) struct buffer text = {0}, bytes = {0};
     uint8_t all[256];
@@ -39,28 +38,15 @@ START_TEST(every_byte_comes_back)
     ck_assert_uint_eq(bytes.len, sizeof all);
     ck_assert_mem_eq(bytes.base, all, sizeof all);
 }
-END_TEST
 
 /* Too short, a sign that is none, padding within, bits behind the last byte, only padding. */
 static const char *const wrong[] = {"Zg", "Zm9v!A==", "Zg==Zg==", "Zh==", "Zm9=", "====", "Z==="};
 
-START_TEST(what_is_none_gives_nothing)
+TEST(what_is_none_gives_nothing, .rows = ROWS(wrong))
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
     buffer_append_text(&bytes, "x");
     ck_assert(!base64_read(wrong[_i], &bytes));
     ck_assert_uint_eq(bytes.len, 1);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("base64");
-
-    tcase_add_loop_test(tc, bytes_become_a_text_and_the_same_bytes_again, 0,
-                        sizeof pairs / sizeof *pairs);
-    tcase_add_test(tc, every_byte_comes_back);
-    tcase_add_loop_test(tc, what_is_none_gives_nothing, 0, sizeof wrong / sizeof *wrong);
-    return run_cases("proto", tc);
 }

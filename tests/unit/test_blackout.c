@@ -117,22 +117,20 @@ static void hear(uint64_t from, Impair__Vigil said)
 
 /* ---- cases */
 
-START_TEST(it_agrees_before_it_dies)
+TEST(it_agrees_before_it_dies)
 {
     begin(true, IMPAIR__PROGRESS__ORDERED);
     ck_assert_pstr_eq(reported, "");
     ck_assert(!is_dead);
 }
-END_TEST
 
-START_TEST(it_refuses_without_the_setting)
+TEST(it_refuses_without_the_setting)
 {
     begin(false, IMPAIR__PROGRESS__ORDERED);
     ck_assert_pstr_eq(reported, "it takes no faults: start it with --fault-injection");
 }
-END_TEST
 
-START_TEST(it_comes_back_by_its_own_clock_and_stays)
+TEST(it_comes_back_by_its_own_clock_and_stays)
 {
     begin(true, IMPAIR__PROGRESS__BEGUN);
     steady_ms = DURATION_MS - 1;
@@ -145,9 +143,8 @@ START_TEST(it_comes_back_by_its_own_clock_and_stays)
     ck_assert(!is_dead);
     ck_assert_ptr_null(reported);
 }
-END_TEST
 
-START_TEST(it_comes_back_when_the_action_has_ended)
+TEST(it_comes_back_when_the_action_has_ended)
 {
     begin(true, IMPAIR__PROGRESS__BEGUN);
     hear(OTHER, (Impair__Vigil){.injection_seq = SEQ - 1, .is_answer = true, .is_over = true});
@@ -155,9 +152,8 @@ START_TEST(it_comes_back_when_the_action_has_ended)
     hear(OTHER, (Impair__Vigil){.injection_seq = SEQ, .is_answer = true, .is_over = true});
     ck_assert(!is_dead);
 }
-END_TEST
 
-START_TEST(it_comes_back_when_the_others_need_it)
+TEST(it_comes_back_when_the_others_need_it)
 {
     begin(true, IMPAIR__PROGRESS__BEGUN);
     steady_ms = BLACKOUT_LEASE_MS;
@@ -166,9 +162,8 @@ START_TEST(it_comes_back_when_the_others_need_it)
     ck_assert(!is_dead);
     ck_assert_pstr_eq(reported, "it came back early, since the others had no leader");
 }
-END_TEST
 
-START_TEST(a_second_action_does_not_silence_it_again_while_it_is_needed)
+TEST(a_second_action_does_not_silence_it_again_while_it_is_needed)
 {
     struct key key;
 
@@ -194,9 +189,8 @@ START_TEST(a_second_action_does_not_silence_it_again_while_it_is_needed)
     tick();
     ck_assert(is_dead);
 }
-END_TEST
 
-START_TEST(a_manager_that_is_behind_does_not_say_that_it_is_over)
+TEST(a_manager_that_is_behind_does_not_say_that_it_is_over)
 {
     begin(false, IMPAIR__PROGRESS__FAILED);
     hear(3, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX + 1});
@@ -206,19 +200,5 @@ START_TEST(a_manager_that_is_behind_does_not_say_that_it_is_over)
     hear(OTHER, (Impair__Vigil){.injection_seq = SEQ + 1, .index = INDEX});
     ck_assert(vigil.is_over && !vigil.has_leader);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *all = tcase_create("all");
-
-    tcase_add_checked_fixture(all, world_open, tear_down);
-    tcase_add_test(all, it_agrees_before_it_dies);
-    tcase_add_test(all, it_refuses_without_the_setting);
-    tcase_add_test(all, it_comes_back_by_its_own_clock_and_stays);
-    tcase_add_test(all, it_comes_back_when_the_action_has_ended);
-    tcase_add_test(all, it_comes_back_when_the_others_need_it);
-    tcase_add_test(all, a_second_action_does_not_silence_it_again_while_it_is_needed);
-    tcase_add_test(all, a_manager_that_is_behind_does_not_say_that_it_is_over);
-    return run_cases("blackout", all);
-}
+SUITE(.set_up = world_open, .tear_down = tear_down);

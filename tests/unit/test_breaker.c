@@ -22,7 +22,7 @@ static const struct {
     {1, true, COUNT, 700, 700},
 };
 
-START_TEST(the_threshold_follows_the_desired_count_as_in_ecs)
+TEST(the_threshold_follows_the_desired_count_as_in_ecs, .rows = ROWS(cases))
 {
     State__Service service = STATE__SERVICE__INIT;
     Ecs__CreateServiceRequest spec = ECS__CREATE_SERVICE_REQUEST__INIT;
@@ -41,9 +41,8 @@ START_TEST(the_threshold_follows_the_desired_count_as_in_ecs)
         breaker.threshold_configuration = &threshold;
     ck_assert_uint_eq(breaker_threshold(&service), cases[_i].threshold);
 }
-END_TEST
 
-START_TEST(a_service_that_says_nothing_has_none)
+TEST(a_service_that_says_nothing_has_none)
 {
     State__Service service = STATE__SERVICE__INIT;
     State__Deployment deployment = STATE__DEPLOYMENT__INIT;
@@ -52,15 +51,4 @@ START_TEST(a_service_that_says_nothing_has_none)
     ck_assert(!breaker_rolls_back(&service));
     ck_assert(breaker_resets(&service));
     ck_assert(!deployment_is_doubted(&service, &deployment));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("breaker");
-
-    tcase_add_loop_test(tc, the_threshold_follows_the_desired_count_as_in_ecs, 0,
-                        sizeof cases / sizeof cases[0]);
-    tcase_add_test(tc, a_service_that_says_nothing_has_none);
-    return run_cases("proto", tc);
 }

@@ -46,7 +46,7 @@ static const struct {
     {"head -c 17000000 /dev/zero; sleep 600; :", 60000, "w1", "wrote more than 16 MiB"},
 };
 
-START_TEST(a_failure_is_told_in_one_line)
+TEST(a_failure_is_told_in_one_line, .rows = ROWS(failures))
 {
     struct capacity_backoff backoff = {0};
 
@@ -54,9 +54,8 @@ START_TEST(a_failure_is_told_in_one_line)
     ck_assert_msg(strstr(logged, "capacity.failed") && strstr(logged, failures[_i].error), "%s",
                   logged);
 }
-END_TEST
 
-START_TEST(pauses_double_up_to_a_limit_and_end_with_a_success)
+TEST(pauses_double_up_to_a_limit_and_end_with_a_success)
 {
     struct capacity_backoff backoff = {.pause_ms = CAPACITY_PAUSE_MOST_MS / 3};
 
@@ -71,9 +70,8 @@ START_TEST(pauses_double_up_to_a_limit_and_end_with_a_success)
     ck_assert(run("true", 60000, "w1", &backoff));
     ck_assert_uint_eq(backoff.pause_ms, 0);
 }
-END_TEST
 
-START_TEST(it_gets_no_descriptor_and_no_ignored_signal_of_the_manager)
+TEST(it_gets_no_descriptor_and_no_ignored_signal_of_the_manager)
 {
     struct capacity_backoff backoff = {0};
     int fd = dup(STDERR_FILENO);
@@ -84,15 +82,5 @@ START_TEST(it_gets_no_descriptor_and_no_ignored_signal_of_the_manager)
     signal(SIGPIPE, SIG_IGN);
     ck_assert(!run("kill -PIPE $$; :", 60000, "w1", &backoff));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("capacity command");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_loop_test(tc, a_failure_is_told_in_one_line, 0, ROWS(failures));
-    tcase_add_test(tc, pauses_double_up_to_a_limit_and_end_with_a_success);
-    tcase_add_test(tc, it_gets_no_descriptor_and_no_ignored_signal_of_the_manager);
-    return run_cases("manager", tc);
-}
+SUITE(.timeout_s = 60);

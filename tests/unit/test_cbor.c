@@ -157,7 +157,7 @@ static const struct {
     {"63006161", NULL}, /* With a NUL. */
 };
 
-START_TEST(an_item_is_what_the_standard_says)
+TEST(an_item_is_what_the_standard_says, .rows = ROWS(vectors))
 {
     struct bytes item = from_hex(vectors[_i].hex);
     json_t *json = cbor_to_json(item);
@@ -171,7 +171,6 @@ START_TEST(an_item_is_what_the_standard_says)
         ck_assert_ptr_null(text);
     free(text);
 }
-END_TEST
 
 /* The same message, by way of CBOR. */
 static const struct {
@@ -198,7 +197,7 @@ static const struct {
      "\"tags\":[],\"enableECSManagedTags\":true}],\"failures\":[]}"},
 };
 
-START_TEST(a_message_comes_back_as_it_was)
+TEST(a_message_comes_back_as_it_was, .rows = ROWS(messages))
 {
     scope(message_free) ProtobufCMessage *message = NULL, *again = NULL;
     scope(problem_free) Command__Problem *problem = NULL;
@@ -214,7 +213,6 @@ START_TEST(a_message_comes_back_as_it_was)
     json_print(again, &second);
     ck_assert_str_eq(buffer_text(&first), buffer_text(&second));
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -259,7 +257,7 @@ static const struct {
      "a168636c75737465727383616161", "Malformed CBOR at byte 14"},
 };
 
-START_TEST(a_request_is_read_or_refused)
+TEST(a_request_is_read_or_refused, .rows = ROWS(requests))
 {
     scope(message_free) ProtobufCMessage *message = NULL;
     scope(problem_free) Command__Problem *problem = NULL;
@@ -273,10 +271,9 @@ START_TEST(a_request_is_read_or_refused)
     free_bytes(bytes);
     ck_assert_str_eq(buffer_text(&json), requests[_i].answer);
 }
-END_TEST
 
 /* However deep, and however many: it is refused before it costs anything. */
-START_TEST(depth_and_number_are_bounded)
+TEST(depth_and_number_are_bounded)
 {
     static const struct {
         uint8_t piece;
@@ -298,9 +295,8 @@ START_TEST(depth_and_number_are_bounded)
         ck_assert_str_eq(problem->text, rows[i].answer);
     }
 }
-END_TEST
 
-START_TEST(no_text_leaves_that_is_not_utf_8)
+TEST(no_text_leaves_that_is_not_utf_8)
 {
     scope(buffer_fini) struct buffer out = {0};
 
@@ -310,20 +306,4 @@ START_TEST(no_text_leaves_that_is_not_utf_8)
                      "\x68"
                      "a\xef\xbf\xbd\xef\xbf\xbdz",
                      9);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("cbor");
-
-    tcase_add_loop_test(tc, an_item_is_what_the_standard_says, 0,
-                        (int)(sizeof vectors / sizeof *vectors));
-    tcase_add_loop_test(tc, a_message_comes_back_as_it_was, 0,
-                        (int)(sizeof messages / sizeof *messages));
-    tcase_add_loop_test(tc, a_request_is_read_or_refused, 0,
-                        (int)(sizeof requests / sizeof *requests));
-    tcase_add_test(tc, depth_and_number_are_bounded);
-    tcase_add_test(tc, no_text_leaves_that_is_not_utf_8);
-    return run_cases("proto", tc);
 }

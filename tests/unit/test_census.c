@@ -20,7 +20,7 @@ static void ck_assert_counted(const char *lines)
     ck_assert_has(&text, lines);
 }
 
-START_TEST(tasks_of_all_deployments_count_for_their_service)
+TEST(tasks_of_all_deployments_count_for_their_service)
 {
     uint64_t worker_seq = register_worker(1, "", 4096, 4096, 1), service_seq;
 
@@ -34,9 +34,8 @@ START_TEST(tasks_of_all_deployments_count_for_their_service)
     ck_assert_counted("cais_service_tasks_pending" WEB "2\n");
     ck_assert_counted("cais_deployments_failed 0\n"); /* One that is replaced has not failed. */
 }
-END_TEST
 
-START_TEST(a_deleted_service_is_not_told)
+TEST(a_deleted_service_is_not_told)
 {
     scope(buffer_fini) struct buffer text = {0};
 
@@ -48,9 +47,8 @@ START_TEST(a_deleted_service_is_not_told)
     ck_assert_int_eq(census_take(w.txn, &text), 0);
     ck_assert_ptr_null(strstr(buffer_text(&text), "web"));
 }
-END_TEST
 
-START_TEST(workers_are_counted_by_cluster_and_zone)
+TEST(workers_are_counted_by_cluster_and_zone)
 {
     create_cluster("other");
     register_worker(1, "", 4096, 4096, 1);
@@ -60,9 +58,8 @@ START_TEST(workers_are_counted_by_cluster_and_zone)
     ck_assert_counted("cais_workers_lost" ZONE "0\n");
     ck_assert_counted("cais_workers_lost{cluster=\"other\",zone=\"us-east-1a\"} 1\n");
 }
-END_TEST
 
-START_TEST(a_count_is_kept_while_the_index_stays)
+TEST(a_count_is_kept_while_the_index_stays)
 {
     struct census *census = census_new(w.env);
     scope(buffer_fini) struct buffer first = {0}, second = {0};
@@ -81,9 +78,8 @@ START_TEST(a_count_is_kept_while_the_index_stays)
     census_free(census);
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
-END_TEST
 
-START_TEST(any_bytes_stay_within_their_label)
+TEST(any_bytes_stay_within_their_label)
 {
     scope(buffer_fini) struct buffer labels = {0};
 
@@ -91,9 +87,8 @@ START_TEST(any_bytes_stay_within_their_label)
     exposition_label(&labels, "b", "\t\xc3\xa9\xc3");
     ck_assert_str_eq(buffer_text(&labels), "a=\"x\\\"} 1\\ny\\\\\",b=\"\t\xc3\xa9?\"");
 }
-END_TEST
 
-START_TEST(buckets_hold_all_up_to_their_bound)
+TEST(buckets_hold_all_up_to_their_bound)
 {
     scope(buffer_fini) struct buffer text = {0};
     struct histogram histogram = {0};
@@ -108,8 +103,5 @@ START_TEST(buckets_hold_all_up_to_their_bound)
     ck_assert_has(&text, "h_bucket{a=\"b\",le=\"10\"} 2\nh_bucket{a=\"b\",le=\"+Inf\"} 3\n"
                          "h_sum{a=\"b\"} 60.002001\nh_count{a=\"b\"} 3\n");
 }
-END_TEST
 
-RUN_TESTS("census", tasks_of_all_deployments_count_for_their_service, a_deleted_service_is_not_told,
-          workers_are_counted_by_cluster_and_zone, a_count_is_kept_while_the_index_stays,
-          any_bytes_stay_within_their_label, buckets_hold_all_up_to_their_bound)
+SUITE(.set_up = world_open, .tear_down = world_close);

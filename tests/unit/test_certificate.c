@@ -165,7 +165,7 @@ static const struct {
     {nothing, "has no line -----BEGIN"},
 };
 
-START_TEST(files_are_taken_as_people_save_them_or_refused_with_the_reason)
+TEST(files_are_taken_as_people_save_them_or_refused_with_the_reason, .rows = ROWS(ways))
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order)SERVED);
@@ -183,7 +183,6 @@ START_TEST(files_are_taken_as_people_save_them_or_refused_with_the_reason)
     certificate_tidy(bytes_of(key), &clean_key);
     ck_assert_str_eq(buffer_text(&clean_key), made.key_pem);
 }
-END_TEST
 
 /* ---- certificates */
 
@@ -207,15 +206,14 @@ static const struct {
     {{.extended_usages = "clientAuth,serverAuth"}, ""},
 };
 
-START_TEST(what_no_client_would_accept_is_refused)
+TEST(what_no_client_would_accept_is_refused, .rows = ROWS(orders))
 {
     scope(made_certificate_fini) struct made_certificate made = make_certificate(orders[_i].order);
 
     ck_assert_problem(problem_of(made.pem, made.key_pem, NULL), orders[_i].problem);
 }
-END_TEST
 
-START_TEST(a_certificate_has_to_name_a_host)
+TEST(a_certificate_has_to_name_a_host)
 {
     scope(made_certificate_fini) struct made_certificate authority =
         make_certificate((struct certificate_order){.name = "authority"});
@@ -227,7 +225,6 @@ START_TEST(a_certificate_has_to_name_a_host)
     ck_assert_problem(problem_of(made.pem, made.key_pem, NULL), "names no host");
     ck_assert_problem(problem_of(address.pem, address.key_pem, NULL), "");
 }
-END_TEST
 
 /* ---- keys */
 
@@ -245,7 +242,7 @@ static char *key_as(EVP_PKEY *key, const EVP_CIPHER *cipher, bool traditional)
     return taken_text(bio);
 }
 
-START_TEST(a_key_is_taken_in_the_forms_that_openssl_writes)
+TEST(a_key_is_taken_in_the_forms_that_openssl_writes)
 {
     static const char *const kinds[] = {"2048", "prime256v1"};
 
@@ -269,9 +266,8 @@ START_TEST(a_key_is_taken_in_the_forms_that_openssl_writes)
         ck_assert_problem(problem_of(made.pem, older_encrypted, NULL), "openssl pkey -in KEY -out");
     }
 }
-END_TEST
 
-START_TEST(a_key_fits_its_certificate_and_comes_alone)
+TEST(a_key_fits_its_certificate_and_comes_alone)
 {
     scope(made_certificate_fini) struct made_certificate one =
         make_certificate((struct certificate_order)SERVED);
@@ -291,10 +287,9 @@ START_TEST(a_key_fits_its_certificate_and_comes_alone)
     ck_assert_problem(problem_of(one.pem, one.key_pem, both), "has a private key in it");
     ck_assert_problem(problem_of(one.key_pem, one.pem, NULL), "Certificate has a private key");
 }
-END_TEST
 
 /* A key whose public half fits, and whose other half does not. */
-START_TEST(a_key_has_to_sign_what_the_certificate_verifies)
+TEST(a_key_has_to_sign_what_the_certificate_verifies)
 {
     scope(made_certificate_fini) struct made_certificate one =
         make_certificate((struct certificate_order)SERVED);
@@ -315,7 +310,6 @@ START_TEST(a_key_has_to_sign_what_the_certificate_verifies)
     OPENSSL_free(other_der);
     free(text);
 }
-END_TEST
 
 /* ---- chains */
 
@@ -353,7 +347,7 @@ static void check_chain(const struct family *family, const char *one, const char
     ck_assert_problem(problem_of(family->end.pem, family->end.key_pem, chain), piece);
 }
 
-START_TEST(a_chain_goes_from_issuer_to_issuer)
+TEST(a_chain_goes_from_issuer_to_issuer)
 {
     struct family of;
 
@@ -371,9 +365,8 @@ START_TEST(a_chain_goes_from_issuer_to_issuer)
     check_chain(&of, "none", "", "CertificateChain is not PEM");
     family_fini(&of);
 }
-END_TEST
 
-START_TEST(who_issues_is_an_authority_with_a_strong_key)
+TEST(who_issues_is_an_authority_with_a_strong_key)
 {
     struct family of;
 
@@ -388,9 +381,8 @@ START_TEST(who_issues_is_an_authority_with_a_strong_key)
     }
     family_fini(&of);
 }
-END_TEST
 
-START_TEST(several_certificates_belong_into_the_chain)
+TEST(several_certificates_belong_into_the_chain)
 {
     struct family of;
     char *both;
@@ -401,11 +393,10 @@ START_TEST(several_certificates_belong_into_the_chain)
     family_fini(&of);
     free(both);
 }
-END_TEST
 
 /* ---- what it says */
 
-START_TEST(a_certificate_is_described_in_the_words_of_acm)
+TEST(a_certificate_is_described_in_the_words_of_acm)
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order){
@@ -439,9 +430,8 @@ START_TEST(a_certificate_is_described_in_the_words_of_acm)
     ck_assert_str_eq(detail->extended_key_usages[1]->oid, "1.2.3.4");
     message_free(&detail->base);
 }
-END_TEST
 
-START_TEST(names_stay_text_in_any_script)
+TEST(names_stay_text_in_any_script)
 {
     scope(made_certificate_fini) struct made_certificate made =
         make_certificate((struct certificate_order){.name = "Z\xc3\xbcrich, \"X\""});
@@ -453,32 +443,10 @@ START_TEST(names_stay_text_in_any_script)
     ck_assert_str_eq(detail->subject, "CN=Z\xc3\xbcrich\\, \\\"X\\\"");
     message_free(&detail->base);
 }
-END_TEST
 
-START_TEST(what_is_no_certificate_has_no_terms)
+TEST(what_is_no_certificate_has_no_terms)
 {
     ck_assert_ptr_null(certificate_terms(bytes_of("")));
     ck_assert_ptr_null(certificate_terms(
         bytes_of("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("certificate");
-
-    tcase_add_loop_test(tc, files_are_taken_as_people_save_them_or_refused_with_the_reason, 0,
-                        ROWS(ways));
-    tcase_add_loop_test(tc, what_no_client_would_accept_is_refused, 0, ROWS(orders));
-    tcase_add_test(tc, a_certificate_has_to_name_a_host);
-    tcase_add_test(tc, a_key_is_taken_in_the_forms_that_openssl_writes);
-    tcase_add_test(tc, a_key_fits_its_certificate_and_comes_alone);
-    tcase_add_test(tc, a_key_has_to_sign_what_the_certificate_verifies);
-    tcase_add_test(tc, a_chain_goes_from_issuer_to_issuer);
-    tcase_add_test(tc, who_issues_is_an_authority_with_a_strong_key);
-    tcase_add_test(tc, several_certificates_belong_into_the_chain);
-    tcase_add_test(tc, a_certificate_is_described_in_the_words_of_acm);
-    tcase_add_test(tc, names_stay_text_in_any_script);
-    tcase_add_test(tc, what_is_no_certificate_has_no_terms);
-    return run_cases("certificate", tc);
 }

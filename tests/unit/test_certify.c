@@ -96,7 +96,7 @@ static void is_itself(struct server *server)
     ck_assert_int_eq(identity.not_after - identity.not_before, authority_span(3600));
 }
 
-START_TEST(a_follower_asks_the_leader_and_the_leader_itself)
+TEST(a_follower_asks_the_leader_and_the_leader_itself)
 {
     struct server *servers_asking[] = {follower(), leader()};
 
@@ -107,9 +107,8 @@ START_TEST(a_follower_asks_the_leader_and_the_leader_itself)
         ck_assert_int_eq(told[servers_asking[i]->id - 1].count, 1);
     }
 }
-END_TEST
 
-START_TEST(who_is_cut_off_is_told_nothing_but_may_sign_alone)
+TEST(who_is_cut_off_is_told_nothing_but_may_sign_alone)
 {
     struct server *cut = follower();
     struct identity identity;
@@ -126,9 +125,8 @@ START_TEST(who_is_cut_off_is_told_nothing_but_may_sign_alone)
     cut->cut = false;
     run(1000);
 }
-END_TEST
 
-START_TEST(what_is_no_request_is_answered_with_a_reason)
+TEST(what_is_no_request_is_answered_with_a_reason)
 {
     static const char nonsense[] = "-----BEGIN CERTIFICATE REQUEST-----\nAAAA\n";
 
@@ -138,7 +136,6 @@ START_TEST(what_is_no_request_is_answered_with_a_reason)
     ck_assert_ptr_nonnull(strstr(told[waiting->id - 1].problem, "cannot be read"));
     ck_assert_uint_eq(told[waiting->id - 1].certificate.len, 0);
 }
-END_TEST
 
 /* A frame as a link hands it over: who it is from has been seen to. */
 static void receive_from(struct server *server, uint64_t from, size_t request_len)
@@ -174,7 +171,7 @@ static bool sends_to_strangers(void)
     return false;
 }
 
-START_TEST(only_members_are_certified_and_only_by_the_leader)
+TEST(only_members_are_certified_and_only_by_the_leader)
 {
     receive_from(leader(), 9, request.len);
     for (int i = 0; i < 100; i++) {
@@ -194,7 +191,6 @@ START_TEST(only_members_are_certified_and_only_by_the_leader)
     ck_assert_int_eq(certified_frames, 1);
     world_loses = NULL;
 }
-END_TEST
 
 /* ---- when they end */
 
@@ -215,7 +211,7 @@ static bool list_says(const int64_t ends_s[CORES])
     return same;
 }
 
-START_TEST(every_leader_knows_when_they_end)
+TEST(every_leader_knows_when_they_end)
 {
     int64_t ends_s[CORES] = {5000, 5001, 5002};
     struct server *first = leader();
@@ -235,18 +231,5 @@ START_TEST(every_leader_knows_when_they_end)
     run(100);
     ck_assert(list_says(ends_s));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("certify");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, world_up, world_down);
-    tcase_add_test(tc, a_follower_asks_the_leader_and_the_leader_itself);
-    tcase_add_test(tc, who_is_cut_off_is_told_nothing_but_may_sign_alone);
-    tcase_add_test(tc, what_is_no_request_is_answered_with_a_reason);
-    tcase_add_test(tc, only_members_are_certified_and_only_by_the_leader);
-    tcase_add_test(tc, every_leader_knows_when_they_end);
-    return run_cases("certify", tc);
-}
+SUITE(.timeout_s = 120, .set_up = world_up, .tear_down = world_down);

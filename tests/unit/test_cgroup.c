@@ -77,7 +77,7 @@ static void check_file(const char *dir, const char *name, const char *expected)
 }
 
 /* Most tasks reserve little or nothing: beside other processes they would starve. */
-START_TEST(tasks_share_among_themselves)
+TEST(tasks_share_among_themselves)
 {
     struct cgroup_base found;
     char expected[32];
@@ -90,9 +90,8 @@ START_TEST(tasks_share_among_themselves)
     check_file(found.dirs[0], "cpu.shares", expected);
     cgroup_base_fini(&found);
 }
-END_TEST
 
-START_TEST(limits_are_what_the_kernel_was_told)
+TEST(limits_are_what_the_kernel_was_told)
 {
     if (!base.dir_count)
         return;
@@ -106,9 +105,8 @@ START_TEST(limits_are_what_the_kernel_was_told)
         check_file(dirs[1], "memory.limit_in_bytes", "16777216");
     }
 }
-END_TEST
 
-START_TEST(a_limit_too_small_for_the_kernel_is_its_least)
+TEST(a_limit_too_small_for_the_kernel_is_its_least)
 {
     if (!base.dir_count)
         return;
@@ -118,7 +116,6 @@ START_TEST(a_limit_too_small_for_the_kernel_is_its_least)
     else
         check_file(dirs[0], "cpu.cfs_quota_us", "1000");
 }
-END_TEST
 
 /* A child that is in the groups. */
 static pid_t join(void)
@@ -144,7 +141,7 @@ static pid_t join(void)
     return pid;
 }
 
-START_TEST(a_group_with_a_process_stays_until_that_is_killed)
+TEST(a_group_with_a_process_stays_until_that_is_killed)
 {
     int status;
     pid_t pid;
@@ -162,9 +159,8 @@ START_TEST(a_group_with_a_process_stays_until_that_is_killed)
         ck_assert_int_eq(cgroup_remove(dirs[i]), 0);
     ck_assert_int_eq(cgroup_remove(dirs[0]), 0); /* Gone already: fine. */
 }
-END_TEST
 
-START_TEST(only_old_empty_groups_are_swept)
+TEST(only_old_empty_groups_are_swept)
 {
     if (!base.dir_count)
         return;
@@ -174,17 +170,5 @@ START_TEST(only_old_empty_groups_are_swept)
     ck_assert_uint_eq(cgroup_sweep(&base, 0), count);
     ck_assert_int_eq(access(dirs[0], F_OK), -1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("cgroup");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, tasks_share_among_themselves);
-    tcase_add_test(tc, limits_are_what_the_kernel_was_told);
-    tcase_add_test(tc, a_limit_too_small_for_the_kernel_is_its_least);
-    tcase_add_test(tc, a_group_with_a_process_stays_until_that_is_killed);
-    tcase_add_test(tc, only_old_empty_groups_are_swept);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

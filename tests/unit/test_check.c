@@ -207,14 +207,13 @@ static const struct history lost_task[] = {
 
 /* ---- judged */
 
-START_TEST(acknowledged_writes_and_reads_are_judged)
+TEST(acknowledged_writes_and_reads_are_judged, .rows = ROWS(acknowledged))
 {
     judge(&acknowledged[_i]);
 }
-END_TEST
 
 /* Twelve writes that nobody heard of again, and reads that see one of them twice. */
-START_TEST(a_search_that_is_given_up_is_counted)
+TEST(a_search_that_is_given_up_is_counted)
 {
     const struct check_config hasty = {.steps = 1};
     scope(check_free) struct check *check = check_new(&hasty);
@@ -238,28 +237,24 @@ START_TEST(a_search_that_is_given_up_is_counted)
     ck_assert_msg(!check_found(check), "%s", check_found(check) ? check_found(check)->text : "");
     ck_assert_uint_eq(check_undecided(check), 1);
 }
-END_TEST
 
-START_TEST(what_is_committed_must_be_on_disks)
+TEST(what_is_committed_must_be_on_disks, .rows = ROWS(majority))
 {
     judge(&majority[_i]);
 }
-END_TEST
 
-START_TEST(managers_must_agree)
+TEST(managers_must_agree, .rows = ROWS(agreement))
 {
     judge(&agreement[_i]);
 }
-END_TEST
 
-START_TEST(tasks_must_not_be_lost)
+TEST(tasks_must_not_be_lost, .rows = ROWS(lost_task))
 {
     judge(&lost_task[_i]);
 }
-END_TEST
 
 /* Whatever else is wrong later: causes come first, and are kept. */
-START_TEST(the_first_finding_is_kept)
+TEST(the_first_finding_is_kept)
 {
     scope(check_free) struct check *check = check_new(&config);
 
@@ -269,18 +264,4 @@ START_TEST(the_first_finding_is_kept)
     ck_assert_ptr_nonnull(check_found(check));
     ck_assert_str_eq(check_found(check)->name, "S2");
     ck_assert_uint_eq(check_found(check)->at_us, 2);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("check");
-
-    tcase_add_loop_test(tc, acknowledged_writes_and_reads_are_judged, 0, ROWS(acknowledged));
-    tcase_add_test(tc, a_search_that_is_given_up_is_counted);
-    tcase_add_loop_test(tc, what_is_committed_must_be_on_disks, 0, ROWS(majority));
-    tcase_add_loop_test(tc, managers_must_agree, 0, ROWS(agreement));
-    tcase_add_loop_test(tc, tasks_must_not_be_lost, 0, ROWS(lost_task));
-    tcase_add_test(tc, the_first_finding_is_kept);
-    return run_cases("check", tc);
 }

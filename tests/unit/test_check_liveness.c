@@ -134,7 +134,7 @@ static const struct history spread[] = {
 };
 
 /* The thin zone is full: nothing can go there. */
-START_TEST(a_full_zone_holds_nobody_up)
+TEST(a_full_zone_holds_nobody_up)
 {
     static const struct history full = {
         "full", NULL, "",
@@ -149,29 +149,25 @@ START_TEST(a_full_zone_holds_nobody_up)
 
     judge(&full);
 }
-END_TEST
 
 /* ---- judged */
 
-START_TEST(there_is_a_leader)
+TEST(there_is_a_leader, .rows = ROWS(leader))
 {
     judge_by(&leader_config, &leader[_i]);
 }
-END_TEST
 
-START_TEST(all_comes_right_in_time)
+TEST(all_comes_right_in_time, .rows = ROWS(liveness))
 {
     judge(&liveness[_i]);
 }
-END_TEST
 
-START_TEST(what_is_placed_in_peace_is_spread)
+TEST(what_is_placed_in_peace_is_spread, .rows = ROWS(spread))
 {
     judge(&spread[_i]);
 }
-END_TEST
 
-START_TEST(a_look_is_wanted_when_room_was_taken)
+TEST(a_look_is_wanted_when_room_was_taken)
 {
     scope(check_free) struct check *check = check_new(&config);
 
@@ -184,17 +180,4 @@ START_TEST(a_look_is_wanted_when_room_was_taken)
     ck_assert_int_eq(check_wants(check, 2), CHECK_NOTHING);
     tell_lines(check, "1 LOOK 1 index=5 some=1\n1 LOOKED 1 index=5 some=1\n");
     ck_assert_int_eq(check_wants(check, 1), CHECK_NOTHING);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("check_liveness");
-
-    tcase_add_loop_test(tc, there_is_a_leader, 0, ROWS(leader));
-    tcase_add_loop_test(tc, all_comes_right_in_time, 0, ROWS(liveness));
-    tcase_add_loop_test(tc, what_is_placed_in_peace_is_spread, 0, ROWS(spread));
-    tcase_add_test(tc, a_full_zone_holds_nobody_up);
-    tcase_add_test(tc, a_look_is_wanted_when_room_was_taken);
-    return run_cases("check", tc);
 }

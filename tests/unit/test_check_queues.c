@@ -48,13 +48,12 @@ static const struct history messages[] = {
     {"its time is not up", NULL, "", SENT(1, A, "") HELD(1, 1) "3 QUIET 0\n"},
 };
 
-START_TEST(messages_are_judged)
+TEST(messages_are_judged, .rows = ROWS(messages))
 {
     judge(&messages[_i]);
 }
-END_TEST
 
-START_TEST(one_receive_answers_one_client)
+TEST(one_receive_answers_one_client)
 {
     scope(check_free) struct check *check = check_new(&(struct check_config){0});
     const struct fact answer = {.kind = FACT_ACKNOWLEDGED,
@@ -66,14 +65,4 @@ START_TEST(one_receive_answers_one_client)
     ck_assert_ptr_null(check_found(check));
     check_tell(check, &answer);
     ck_assert_ptr_nonnull(check_found(check));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("check_queues");
-
-    tcase_add_loop_test(tc, messages_are_judged, 0, ROWS(messages));
-    tcase_add_test(tc, one_receive_answers_one_client);
-    return run_cases("check", tc);
 }

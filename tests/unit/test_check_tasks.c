@@ -212,58 +212,37 @@ static const struct history healthy[] = {
 
 /* ---- judged */
 
-START_TEST(tasks_run_once_and_in_one_place)
+TEST(tasks_run_once_and_in_one_place, .rows = ROWS(places))
 {
     judge(&places[_i]);
 }
-END_TEST
 
-START_TEST(a_volume_has_one_task_after_the_other)
+TEST(a_volume_has_one_task_after_the_other, .rows = ROWS(succession))
 {
     judge(&succession[_i]);
 }
-END_TEST
 
-START_TEST(requests_end_before_their_task)
+TEST(requests_end_before_their_task, .rows = ROWS(drained))
 {
     judge(&drained[_i]);
 }
-END_TEST
 
-START_TEST(capacity_is_kept)
+TEST(capacity_is_kept, .rows = ROWS(capacity))
 {
     judge(&capacity[_i]);
 }
-END_TEST
 
-START_TEST(a_token_runs_once)
+TEST(a_token_runs_once, .rows = ROWS(tokens))
 {
     judge(&tokens[_i]);
 }
-END_TEST
 
-START_TEST(numbers_grow_and_terms_fence)
+TEST(numbers_grow_and_terms_fence, .rows = ROWS(growth))
 {
     judge(&growth[_i]);
 }
-END_TEST
 
-START_TEST(healthy_tasks_are_left_alone)
+TEST(healthy_tasks_are_left_alone, .rows = ROWS(healthy))
 {
     judge(&healthy[_i]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("check_tasks");
-
-    tcase_add_loop_test(tc, tasks_run_once_and_in_one_place, 0, ROWS(places));
-    tcase_add_loop_test(tc, a_volume_has_one_task_after_the_other, 0, ROWS(succession));
-    tcase_add_loop_test(tc, requests_end_before_their_task, 0, ROWS(drained));
-    tcase_add_loop_test(tc, capacity_is_kept, 0, ROWS(capacity));
-    tcase_add_loop_test(tc, a_token_runs_once, 0, ROWS(tokens));
-    tcase_add_loop_test(tc, numbers_grow_and_terms_fence, 0, ROWS(growth));
-    tcase_add_loop_test(tc, healthy_tasks_are_left_alone, 0, ROWS(healthy));
-    return run_cases("check", tc);
 }

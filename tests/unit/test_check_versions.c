@@ -23,16 +23,7 @@ static const struct history levels[] = {
      OLD_AND_NEW "3 QUIET 0\n3 LOOKED 1 index=4\n6000000 LOOKED 1 index=4\n"},
 };
 
-START_TEST(managers_of_two_versions_are_judged)
+TEST(managers_of_two_versions_are_judged, .rows = ROWS(levels))
 {
     judge(&levels[_i]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("check_versions");
-
-    tcase_add_loop_test(tc, managers_of_two_versions_are_judged, 0, ROWS(levels));
-    return run_cases("check", tc);
 }

@@ -34,7 +34,7 @@ static const char *const bad[] = {
     "http://m1\r\nX: y",
 };
 
-START_TEST(an_endpoint_is_taken_apart)
+TEST(an_endpoint_is_taken_apart, .rows = ROWS(good))
 {
     struct client_url url;
 
@@ -44,21 +44,10 @@ START_TEST(an_endpoint_is_taken_apart)
     ck_assert_str_eq(url.host_header, good[_i].host_header);
     ck_assert_str_eq(url.address, good[_i].address);
 }
-END_TEST
 
-START_TEST(anything_else_is_refused)
+TEST(anything_else_is_refused, .rows = ROWS(bad))
 {
     struct client_url url;
 
     ck_assert_int_eq(client_url_read(bad[_i], &url), -EINVAL);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("client_url");
-
-    tcase_add_loop_test(tc, an_endpoint_is_taken_apart, 0, ROWS(good));
-    tcase_add_loop_test(tc, anything_else_is_refused, 0, ROWS(bad));
-    return run_cases("cli", tc);
 }

@@ -142,13 +142,12 @@ static const struct {
     {"a\\.shop", "a.shop", false}, {"a\\.shop", "shop", false},  {".", "shop", false},
 };
 
-START_TEST(a_domain_is_whole_labels_at_the_end)
+TEST(a_domain_is_whole_labels_at_the_end, .rows = ROWS(domains))
 {
     struct dns_query query = query_for(domains[_i].name, 0);
 
     ck_assert_int_eq(dns_query_is_in(&query, domains[_i].domain), domains[_i].is_in);
 }
-END_TEST
 
 #define HEADER "\0\1\1\0\0\1\0\0\0\0\0\0"
 #define WIRE(text)                                                                                 \
@@ -171,15 +170,14 @@ static const struct {
     {WIRE(HEADER "\300\14\0\1\0\1"), DNS_QUERY_INVALID},
 };
 
-START_TEST(a_query_has_one_whole_question)
+TEST(a_query_has_one_whole_question, .rows = ROWS(queries))
 {
     struct dns_query query;
 
     ck_assert_int_eq(dns_query_parse(queries[_i].wire, &query), queries[_i].outcome);
 }
-END_TEST
 
-START_TEST(an_answer_serves_for_a_moment_and_begins_with_another_record)
+TEST(an_answer_serves_for_a_moment_and_begins_with_another_record)
 {
     uint8_t before;
 
@@ -197,9 +195,8 @@ START_TEST(an_answer_serves_for_a_moment_and_begins_with_another_record)
     ck_assert_ptr_null(reply);
     request.cancel(request.work);
 }
-END_TEST
 
-START_TEST(silent_managers_are_waited_for_once)
+TEST(silent_managers_are_waited_for_once)
 {
     hear("web.shop", DNS_NOERROR, 1, 0);
     ask("web.shop", 1000);
@@ -215,9 +212,8 @@ START_TEST(silent_managers_are_waited_for_once)
     ask("web.shop", 9000);
     ck_assert_int_eq(code(), DNS_NXDOMAIN);
 }
-END_TEST
 
-START_TEST(a_failure_leaves_the_old_answer_until_it_is_too_old)
+TEST(a_failure_leaves_the_old_answer_until_it_is_too_old)
 {
     hear("web.shop", DNS_NOERROR, 1, 0);
     ask("web.shop", 1000);
@@ -228,9 +224,8 @@ START_TEST(a_failure_leaves_the_old_answer_until_it_is_too_old)
     ck_assert(!cluster_names_turn(names, CACHE_KEEP_MS + CLUSTER_GIVE_UP_MS + 1));
     ck_assert_int_eq(code(), DNS_SERVFAIL);
 }
-END_TEST
 
-START_TEST(names_that_do_not_exist_displace_none_that_do)
+TEST(names_that_do_not_exist_displace_none_that_do)
 {
     hear("web.shop", DNS_NOERROR, 1, 0);
     for (int i = 0; i < CACHE_ANSWERS; i++) {
@@ -246,10 +241,9 @@ START_TEST(names_that_do_not_exist_displace_none_that_do)
     ask("n0.shop", 1000);
     ck_assert_int_eq(code(), DNS_SERVFAIL);
 }
-END_TEST
 
 /* Each is cancelled at once, as one that a flood displaces. */
-START_TEST(a_flood_has_few_questions_at_the_managers_and_others_have_theirs)
+TEST(a_flood_has_few_questions_at_the_managers_and_others_have_theirs)
 {
     for (int i = 0; i < 100; i++) {
         scope(text_free) char *name = mem_format("n%d.shop", i);
@@ -270,7 +264,6 @@ START_TEST(a_flood_has_few_questions_at_the_managers_and_others_have_theirs)
     hear("web.shop", DNS_NOERROR, 1, 2);
     ck_assert_int_eq(code(), DNS_NOERROR);
 }
-END_TEST
 
 static const struct {
     size_t count, additionals;
@@ -284,7 +277,7 @@ static const struct {
     {1000, 0, 0, true, false, 65535},
 };
 
-START_TEST(a_reply_is_cut_to_what_the_client_takes)
+TEST(a_reply_is_cut_to_what_the_client_takes, .rows = ROWS(sizes))
 {
     hear_all("web.shop", DNS_NOERROR, sizes[_i].count, sizes[_i].additionals, 0);
     ask_by(query_for("web.shop", sizes[_i].edns_bytes), sizes[_i].is_tcp, 0);
@@ -294,20 +287,5 @@ START_TEST(a_reply_is_cut_to_what_the_client_takes)
     ck_assert_int_eq(ldns_pkt_ancount(reply) < sizes[_i].count, sizes[_i].is_cut);
     ck_assert_int_eq(ldns_pkt_edns(reply), sizes[_i].edns_bytes > 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("cluster_names");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_domain_is_whole_labels_at_the_end, 0, ROWS(domains));
-    tcase_add_loop_test(tc, a_query_has_one_whole_question, 0, ROWS(queries));
-    tcase_add_test(tc, an_answer_serves_for_a_moment_and_begins_with_another_record);
-    tcase_add_test(tc, silent_managers_are_waited_for_once);
-    tcase_add_test(tc, a_failure_leaves_the_old_answer_until_it_is_too_old);
-    tcase_add_test(tc, names_that_do_not_exist_displace_none_that_do);
-    tcase_add_test(tc, a_flood_has_few_questions_at_the_managers_and_others_have_theirs);
-    tcase_add_loop_test(tc, a_reply_is_cut_to_what_the_client_takes, 0, ROWS(sizes));
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

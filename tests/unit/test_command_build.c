@@ -32,7 +32,7 @@ static void check_deployment_id(const char *id)
     ck_assert_int_ne(id[8], '0');
 }
 
-START_TEST(every_write_but_run_task_becomes_its_own_command)
+TEST(every_write_but_run_task_becomes_its_own_command)
 {
     static const struct {
         const char *action;
@@ -88,9 +88,8 @@ START_TEST(every_write_but_run_task_becomes_its_own_command)
         protobuf_c_message_free_unpacked(request, NULL);
     }
 }
-END_TEST
 
-START_TEST(a_request_outlives_its_command)
+TEST(a_request_outlives_its_command)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Command__Command *command;
@@ -101,9 +100,8 @@ START_TEST(a_request_outlives_its_command)
     command_release(command, &request.base);
     ck_assert_str_eq(request.cluster_name, "blue");
 }
-END_TEST
 
-START_TEST(ids_are_stamped_and_never_the_same_twice)
+TEST(ids_are_stamped_and_never_the_same_twice)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
     Command__Command *first = build("UpdateService", &request);
@@ -117,9 +115,8 @@ START_TEST(ids_are_stamped_and_never_the_same_twice)
     command_release(first, &request.base);
     command_release(second, &request.base);
 }
-END_TEST
 
-START_TEST(the_digest_covers_everything_but_the_token)
+TEST(the_digest_covers_everything_but_the_token)
 {
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     ProtobufCBinaryData digests[3];
@@ -138,10 +135,9 @@ START_TEST(the_digest_covers_everything_but_the_token)
     for (int i = 0; i < 3; i++)
         free(digests[i].data);
 }
-END_TEST
 
 /* A body that took no request of its type would be an assertion for whoever asks. */
-START_TEST(each_change_has_a_place_in_a_command)
+TEST(each_change_has_a_place_in_a_command)
 {
     const struct operation *operation;
     size_t changes = 0;
@@ -157,10 +153,9 @@ START_TEST(each_change_has_a_place_in_a_command)
     }
     ck_assert_uint_gt(changes, 50);
 }
-END_TEST
 
 /* Otherwise it would be taken, and its command never come into the log. */
-START_TEST(a_change_is_refused_while_its_command_is_too_new)
+TEST(a_change_is_refused_while_its_command_is_too_new)
 {
     const struct operation *operation;
 
@@ -177,18 +172,5 @@ START_TEST(a_change_is_refused_while_its_command_is_too_new)
         protobuf_c_message_free_unpacked(request, NULL);
     }
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("build");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, every_write_but_run_task_becomes_its_own_command);
-    tcase_add_test(tc, a_request_outlives_its_command);
-    tcase_add_test(tc, ids_are_stamped_and_never_the_same_twice);
-    tcase_add_test(tc, the_digest_covers_everything_but_the_token);
-    tcase_add_test(tc, each_change_has_a_place_in_a_command);
-    tcase_add_test(tc, a_change_is_refused_while_its_command_is_too_new);
-    return run_cases("command_build", tc);
-}
+SUITE(.set_up = set_up);

@@ -78,7 +78,7 @@ static const char *variable(size_t container, const char *name)
     return "(unset)";
 }
 
-START_TEST(a_container_is_told_who_and_where_it_is)
+TEST(a_container_is_told_who_and_where_it_is)
 {
     static const struct {
         const char *name, *value;
@@ -104,9 +104,8 @@ START_TEST(a_container_is_told_who_and_where_it_is)
     for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
         ck_assert_str_eq(variable(0, expected[i].name), expected[i].value);
 }
-END_TEST
 
-START_TEST(a_log_is_as_long_as_its_options_say)
+TEST(a_log_is_as_long_as_its_options_say)
 {
     spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
                 "'logDriver':'json-file','options':{'max-size':'2k','max-file':'7'}}},"
@@ -116,9 +115,8 @@ START_TEST(a_log_is_as_long_as_its_options_say)
     ck_assert_uint_eq(spec->containers[1]->log->max_bytes, 10 << 20);
     ck_assert_uint_eq(spec->containers[1]->log->max_files, 3);
 }
-END_TEST
 
-START_TEST(lines_of_awslogs_have_as_much_room_to_wait_as_their_option_says)
+TEST(lines_of_awslogs_have_as_much_room_to_wait_as_their_option_says)
 {
     spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','logConfiguration':{"
                 "'logDriver':'awslogs','options':{'max-buffer-size':'50m'}}},"
@@ -128,9 +126,8 @@ START_TEST(lines_of_awslogs_have_as_much_room_to_wait_as_their_option_says)
     ck_assert_uint_eq(spec->containers[0]->log->max_files, 3);
     ck_assert_uint_eq(spec->containers[1]->log->max_bytes, 10 << 20);
 }
-END_TEST
 
-START_TEST(the_definition_wins_over_us_and_overrides_win_over_it)
+TEST(the_definition_wins_over_us_and_overrides_win_over_it)
 {
     override("{'containerOverrides':[{'name':'a','environment':[{'name':'B','value':'3'},"
              "{'name':'C','value':'3'},{'name':'CAIS_TASK_ID','value':'me'}]}]}");
@@ -143,9 +140,8 @@ START_TEST(the_definition_wins_over_us_and_overrides_win_over_it)
     ck_assert_str_eq(variable(0, "C"), "3");
     ck_assert_str_eq(variable(0, "CAIS_TASK_ID"), "00000000000000000000000000000001");
 }
-END_TEST
 
-START_TEST(what_the_operator_keeps_stands_between_us_and_the_definition)
+TEST(what_the_operator_keeps_stands_between_us_and_the_definition)
 {
     char dir[] = "/tmp/cais-compose-XXXXXX";
     char *file = mem_format("%s/a.env", mkdtemp(dir)), *other = mem_format("%s/b.env", dir);
@@ -180,9 +176,8 @@ START_TEST(what_the_operator_keeps_stands_between_us_and_the_definition)
     free(file);
     free(other);
 }
-END_TEST
 
-START_TEST(a_container_without_its_secret_is_refused)
+TEST(a_container_without_its_secret_is_refused)
 {
     struct spec_source in;
 
@@ -192,7 +187,6 @@ START_TEST(a_container_without_its_secret_is_refused)
     ck_assert_int_eq(spec_make(&in, &spec, &problem), SPEC_LACKS);
     ck_assert_str_eq(problem, "secret db: this worker keeps none (--secrets)");
 }
-END_TEST
 
 static void check_argv(size_t container, const char *expected)
 {
@@ -205,7 +199,7 @@ static void check_argv(size_t container, const char *expected)
     buffer_fini(&text);
 }
 
-START_TEST(arguments_are_the_entry_point_and_the_command)
+TEST(arguments_are_the_entry_point_and_the_command)
 {
     override("{'containerOverrides':[{'name':'b','command':['new']}]}");
     spec_source("{'family':'x','containerDefinitions':["
@@ -214,9 +208,8 @@ START_TEST(arguments_are_the_entry_point_and_the_command)
     check_argv(0, "sh -c one two");
     check_argv(1, "run new");
 }
-END_TEST
 
-START_TEST(what_is_left_out_has_ecs_s_defaults)
+TEST(what_is_left_out_has_ecs_s_defaults)
 {
     spec_source(
         "{'family':'x','containerDefinitions':[{'name':'a','image':'i'},{'name':'b','image':"
@@ -229,9 +222,8 @@ START_TEST(what_is_left_out_has_ecs_s_defaults)
     ck_assert_uint_eq(spec->containers[1]->stop_timeout_ms, 2000);
     ck_assert_str_eq(spec->containers[1]->directory, "/srv");
 }
-END_TEST
 
-START_TEST(bindings_say_what_was_given)
+TEST(bindings_say_what_was_given)
 {
     spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','portMappings':["
                 "{'containerPort':53,'hostPort':0,'protocol':'udp'},"
@@ -243,9 +235,8 @@ START_TEST(bindings_say_what_was_given)
     ck_assert_str_eq(spec->containers[0]->bindings[1]->address, "10.0.0.7");
     ck_assert_uint_eq(spec->containers[0]->bindings[1]->host_port, 8080);
 }
-END_TEST
 
-START_TEST(what_another_depends_on_is_started_before_it)
+TEST(what_another_depends_on_is_started_before_it)
 {
     spec_source(
         "{'family':'x','containerDefinitions':["
@@ -258,9 +249,8 @@ START_TEST(what_another_depends_on_is_started_before_it)
     ck_assert_uint_eq(spec->containers[2]->waits[0]->container, 1);
     ck_assert_int_eq(spec->containers[2]->waits[0]->until, SUPERVISE__UNTIL__SUCCESS);
 }
-END_TEST
 
-START_TEST(health_checks_are_commands_with_ecs_s_defaults)
+TEST(health_checks_are_commands_with_ecs_s_defaults)
 {
     const Supervise__HealthCheck *check;
 
@@ -282,9 +272,8 @@ START_TEST(health_checks_are_commands_with_ecs_s_defaults)
     ck_assert_uint_eq(check->start_period_ms, 2000);
     ck_assert_ptr_null(spec->containers[2]->health_check);
 }
-END_TEST
 
-START_TEST(resource_limits_are_passed_on)
+TEST(resource_limits_are_passed_on)
 {
     spec_source("{'family':'x','containerDefinitions':[{'name':'a','image':'i','ulimits':["
                 "{'name':'nofile','softLimit':100,'hardLimit':200},"
@@ -295,7 +284,6 @@ START_TEST(resource_limits_are_passed_on)
     ck_assert_uint_eq(spec->containers[0]->limits[0]->hard, 200);
     ck_assert_uint_eq(spec->containers[0]->limits[1]->hard, RLIM_INFINITY);
 }
-END_TEST
 
 /* ---- refusals */
 
@@ -335,7 +323,7 @@ static const struct {
      "needs one with cais.runtime=runc"},
 };
 
-START_TEST(what_cannot_be_done_is_refused_in_words)
+TEST(what_cannot_be_done_is_refused_in_words, .rows = ROWS(refusals))
 {
     struct spec_source in;
 
@@ -346,7 +334,6 @@ START_TEST(what_cannot_be_done_is_refused_in_words)
     ck_assert_ptr_null(spec);
     ck_assert_msg(strstr(problem, refusals[_i].text) != NULL, "%s: %s", refusals[_i].why, problem);
 }
-END_TEST
 
 /* ---- real containers */
 
@@ -361,7 +348,7 @@ static int spec_containers(const char *text)
     return spec_make(&in, &spec, &problem);
 }
 
-START_TEST(a_runtime_is_told_what_the_task_comes_to)
+TEST(a_runtime_is_told_what_the_task_comes_to)
 {
     const Ecs__ContainerDefinition *container;
 
@@ -387,7 +374,6 @@ START_TEST(a_runtime_is_told_what_the_task_comes_to)
     ck_assert_str_eq(spec->definition->volumes[0]->name, "v");
     ck_assert_uint_eq(spec->definition->n_container_definitions, 0);
 }
-END_TEST
 
 static bool choose_gpu(void *context, uint32_t *out)
 {
@@ -397,7 +383,7 @@ static bool choose_gpu(void *context, uint32_t *out)
     return *out < 3;
 }
 
-START_TEST(each_container_has_gpus_of_its_own)
+TEST(each_container_has_gpus_of_its_own)
 {
     uint32_t next = 0;
     struct spec_source in;
@@ -418,9 +404,8 @@ START_TEST(each_container_has_gpus_of_its_own)
     ck_assert_int_eq(spec_make(&in, &spec, &problem), SPEC_REFUSED);
     ck_assert_ptr_nonnull(strstr(problem, "container a asks for a GPU, and this worker has none"));
 }
-END_TEST
 
-START_TEST(an_image_is_what_its_deployment_has)
+TEST(an_image_is_what_its_deployment_has)
 {
     State__ImageDigest a = STATE__IMAGE_DIGEST__INIT, b = a, *known[] = {&a, &b};
 
@@ -439,9 +424,8 @@ START_TEST(an_image_is_what_its_deployment_has)
     ck_assert_str_eq(spec->containers[1]->image_digest, "");
     ck_assert_str_eq(spec->containers[2]->image_digest, "");
 }
-END_TEST
 
-START_TEST(who_has_a_link_starts_after_its_other_end)
+TEST(who_has_a_link_starts_after_its_other_end)
 {
     ck_assert_int_eq(spec_containers("{'family':'x','containerDefinitions':[{'name':'a',"
                                      "'image':'i','links':['b:store']},"
@@ -453,25 +437,22 @@ START_TEST(who_has_a_link_starts_after_its_other_end)
     ck_assert_uint_eq(spec->containers[1]->waits[0]->container, 0);
     ck_assert_int_eq(spec->containers[1]->waits[0]->until, SUPERVISE__UNTIL__STARTED);
 }
-END_TEST
 
-START_TEST(a_link_to_nowhere_is_refused)
+TEST(a_link_to_nowhere_is_refused)
 {
     ck_assert_int_eq(spec_containers("{'family':'x','containerDefinitions':[{'name':'a',"
                                      "'image':'i','links':['b:store']}]}"),
                      SPEC_REFUSED);
     ck_assert_str_eq(problem, "links: there is no container b");
 }
-END_TEST
 
-START_TEST(privileges_are_the_worker_s_to_give)
+TEST(privileges_are_the_worker_s_to_give)
 {
     ck_assert_int_eq(spec_containers("{'family':'x','containerDefinitions':[{'name':'a',"
                                      "'image':'i','privileged':true}]}"),
                      SPEC_REFUSED);
     ck_assert_ptr_nonnull(strstr(problem, "container a is privileged"));
 }
-END_TEST
 
 /* ---- limits of the task */
 
@@ -514,7 +495,7 @@ static const struct {
      {0, 7, 9 << 20}},
 };
 
-START_TEST(the_task_is_limited_as_a_whole)
+TEST(the_task_is_limited_as_a_whole, .rows = ROWS(limits))
 {
     struct cgroup_limits got;
     struct spec_source in;
@@ -530,9 +511,8 @@ START_TEST(the_task_is_limited_as_a_whole)
     ck_assert_msg(got.memory_bytes == limits[_i].limits.memory_bytes, "%s: memory %lu",
                   limits[_i].why, got.memory_bytes);
 }
-END_TEST
 
-START_TEST(without_control_groups_memory_is_limited_for_each_process)
+TEST(without_control_groups_memory_is_limited_for_each_process)
 {
     struct spec_source in;
 
@@ -545,34 +525,5 @@ START_TEST(without_control_groups_memory_is_limited_for_each_process)
     ck_assert_uint_eq(spec->containers[0]->limits[0]->hard, 8 << 20);
     ck_assert_uint_eq(spec->containers[1]->limits[0]->hard, 64 << 20);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("compose");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_container_is_told_who_and_where_it_is);
-    tcase_add_test(tc, a_log_is_as_long_as_its_options_say);
-    tcase_add_test(tc, lines_of_awslogs_have_as_much_room_to_wait_as_their_option_says);
-    tcase_add_test(tc, the_definition_wins_over_us_and_overrides_win_over_it);
-    tcase_add_test(tc, what_the_operator_keeps_stands_between_us_and_the_definition);
-    tcase_add_test(tc, a_container_without_its_secret_is_refused);
-    tcase_add_test(tc, arguments_are_the_entry_point_and_the_command);
-    tcase_add_test(tc, what_is_left_out_has_ecs_s_defaults);
-    tcase_add_test(tc, bindings_say_what_was_given);
-    tcase_add_test(tc, what_another_depends_on_is_started_before_it);
-    tcase_add_test(tc, health_checks_are_commands_with_ecs_s_defaults);
-    tcase_add_test(tc, resource_limits_are_passed_on);
-    tcase_add_loop_test(tc, what_cannot_be_done_is_refused_in_words, 0,
-                        sizeof refusals / sizeof *refusals);
-    tcase_add_test(tc, a_runtime_is_told_what_the_task_comes_to);
-    tcase_add_test(tc, each_container_has_gpus_of_its_own);
-    tcase_add_test(tc, an_image_is_what_its_deployment_has);
-    tcase_add_test(tc, who_has_a_link_starts_after_its_other_end);
-    tcase_add_test(tc, a_link_to_nowhere_is_refused);
-    tcase_add_test(tc, privileges_are_the_worker_s_to_give);
-    tcase_add_loop_test(tc, the_task_is_limited_as_a_whole, 0, sizeof limits / sizeof *limits);
-    tcase_add_test(tc, without_control_groups_memory_is_limited_for_each_process);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

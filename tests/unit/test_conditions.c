@@ -79,7 +79,7 @@ static const struct {
     {"the other", TASKS(.a.kind = RULE_BALANCERS, .one_way = true), &db_c, &balancer_b, false},
 };
 
-START_TEST(a_rule_holds_for_whom_it_names_also_in_another_process)
+TEST(a_rule_holds_for_whom_it_names_also_in_another_process, .rows = COUNT(rules))
 {
     scope(buffer_fini) struct buffer packed = {0};
     struct conditions *there;
@@ -94,9 +94,8 @@ START_TEST(a_rule_holds_for_whom_it_names_also_in_another_process)
                   rules[_i].why);
     conditions_free(there);
 }
-END_TEST
 
-START_TEST(rules_and_latencies_add_up)
+TEST(rules_and_latencies_add_up)
 {
     struct traffic_rule rule = {
         .a = {RULE_TARGET, &web}, .of_tasks = true, .line = {false, 10, 1, 500000, 8000}};
@@ -113,9 +112,8 @@ START_TEST(rules_and_latencies_add_up)
     ck_assert_uint_eq(conditions_line(conditions, &web_a, &outside).delay_us, 10);
     ck_assert_uint_eq(conditions_line(conditions, &m2, &m1).delay_us, 150);
 }
-END_TEST
 
-START_TEST(each_pair_has_one_back_end)
+TEST(each_pair_has_one_back_end)
 {
     ck_assert_int_eq(traffic_path_of(&m1, &m2), TRAFFIC_LINKS);
     ck_assert_int_eq(traffic_path_of(&balancer_a, &db_c), TRAFFIC_CONTAINERS);
@@ -123,7 +121,6 @@ START_TEST(each_pair_has_one_back_end)
     ck_assert_int_eq(traffic_path_of(&outside, &balancer_a), TRAFFIC_PATHS);
     ck_assert_int_eq(traffic_path_of(&web_a, &m1), TRAFFIC_PATHS);
 }
-END_TEST
 
 /* ---- words */
 
@@ -149,7 +146,7 @@ static const struct {
     {"latencies us-east for 1s", SCENARIO_FAULT, true},
 };
 
-START_TEST(a_scenario_gets_a_relay_if_it_touches_tasks)
+TEST(a_scenario_gets_a_relay_if_it_touches_tasks, .rows = COUNT(statements))
 {
     scope(scenario_free) struct scenario *scenario = NULL;
 
@@ -157,9 +154,8 @@ START_TEST(a_scenario_gets_a_relay_if_it_touches_tasks)
     ck_assert_int_eq(scenario->steps[0].kind, statements[_i].kind);
     ck_assert_int_eq(scenario->layout->options.relay, statements[_i].relay);
 }
-END_TEST
 
-START_TEST(latencies_are_the_lab_s_if_they_come_first)
+TEST(latencies_are_the_lab_s_if_they_come_first)
 {
     scope(scenario_free) struct scenario *scenario = NULL;
 
@@ -169,7 +165,6 @@ START_TEST(latencies_are_the_lab_s_if_they_come_first)
     ck_assert_str_eq(scenario->layout->options.latencies, "eu-us");
     ck_assert_uint_eq(scenario->step_count, 2);
 }
-END_TEST
 
 static const char *const mistakes[][2] = {
     {"delay web db 80", "80: expected a time"},
@@ -190,7 +185,7 @@ static const char *const mistakes[][2] = {
     {"latencies", "expected a preset"},
 };
 
-START_TEST(a_mistake_is_named)
+TEST(a_mistake_is_named, .rows = COUNT(mistakes))
 {
     struct scenario *scenario = NULL;
     scope(text_free) char *problem =
@@ -198,7 +193,6 @@ START_TEST(a_mistake_is_named)
 
     ck_assert_msg(problem && strstr(problem, mistakes[_i][1]), "%s: %s", mistakes[_i][0], problem);
 }
-END_TEST
 
 /* ---- who listens where */
 
@@ -213,7 +207,7 @@ static void listens(struct port_book *book, const struct party *party, union end
     ck_assert_int_eq(port_book_add(book, &(struct port_entry){.at = where, .party = *party}), 0);
 }
 
-START_TEST(the_last_listener_counts_and_balancers_share)
+TEST(the_last_listener_counts_and_balancers_share)
 {
     struct port_book *book = port_book_new(layout);
     union endpoint any = {.v6 = {.sin6_family = AF_INET6, .sin6_port = htons(80)}};
@@ -231,22 +225,7 @@ START_TEST(the_last_listener_counts_and_balancers_share)
     ck_assert_ptr_null(port_book_find(book, at(1), 0));
     port_book_free(book);
 }
-END_TEST
 
 #define COUNT(table) (int)(sizeof(table) / sizeof *(table))
 
-int main(void)
-{
-    TCase *tc = tcase_create("conditions");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_rule_holds_for_whom_it_names_also_in_another_process, 0,
-                        COUNT(rules));
-    tcase_add_test(tc, rules_and_latencies_add_up);
-    tcase_add_test(tc, each_pair_has_one_back_end);
-    tcase_add_loop_test(tc, a_scenario_gets_a_relay_if_it_touches_tasks, 0, COUNT(statements));
-    tcase_add_test(tc, latencies_are_the_lab_s_if_they_come_first);
-    tcase_add_loop_test(tc, a_mistake_is_named, 0, COUNT(mistakes));
-    tcase_add_test(tc, the_last_listener_counts_and_balancers_share);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

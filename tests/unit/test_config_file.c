@@ -12,7 +12,7 @@ static void assert_text(const struct config_file *file, const char *expected)
     ck_assert_str_eq(text, expected);
 }
 
-START_TEST(an_edit_leaves_the_other_lines_as_they_are)
+TEST(an_edit_leaves_the_other_lines_as_they_are)
 {
     scope(config_file_free) struct config_file *file = config_file_new(
         "\xef\xbb\xbfname=a # mine\r\nzone = x\n\nnonsense\nzone = y\n# dir = /old");
@@ -25,9 +25,8 @@ START_TEST(an_edit_leaves_the_other_lines_as_they_are)
     assert_text(file,
                 "\xef\xbb\xbfname=a # mine\r\nzone = z\n\nnonsense\n# dir = /old\ndir = /new\n");
 }
-END_TEST
 
-START_TEST(repeated_settings_are_compared_from_the_end)
+TEST(repeated_settings_are_compared_from_the_end)
 {
     scope(config_file_free) struct config_file *file = config_file_new("a = 1\nb = 1\na = 2\n");
 
@@ -36,7 +35,6 @@ START_TEST(repeated_settings_are_compared_from_the_end)
     ck_assert(!config_file_has(file, "a", (const char *[]){"1"}, 1));
     ck_assert(!config_file_has(file, "a", (const char *[]){"0", "1", "2"}, 3));
 }
-END_TEST
 
 static const struct {
     const char *value;
@@ -51,7 +49,7 @@ static const struct {
     {"\"a\" 'b' # c", false},
 };
 
-START_TEST(a_value_is_read_as_it_was_given_or_refused)
+TEST(a_value_is_read_as_it_was_given_or_refused, .rows = ROWS(values))
 {
     scope(config_file_free) struct config_file *file = config_file_new("");
 
@@ -59,9 +57,8 @@ START_TEST(a_value_is_read_as_it_was_given_or_refused)
     config_file_set(file, "a", &values[_i].value, 1);
     ck_assert_pstr_eq(config_file_get(file, "a"), values[_i].fits ? values[_i].value : NULL);
 }
-END_TEST
 
-START_TEST(only_passing_lines_are_dropped)
+TEST(only_passing_lines_are_dropped)
 {
     scope(config_file_free) struct config_file *file = config_file_new("join = mine\n");
 
@@ -71,29 +68,15 @@ START_TEST(only_passing_lines_are_dropped)
     ck_assert(config_file_drop_passing(file));
     assert_text(file, "join = mine\n");
 }
-END_TEST
 
 static const char *const addresses[][2] = {
     {"a", "a:7"},         {"a:1", "a:1"},         {"fd00::1", "[fd00::1]:7"},
     {"[::1]", "[::1]:7"}, {"[::1]:1", "[::1]:1"},
 };
 
-START_TEST(a_host_gets_the_usual_port)
+TEST(a_host_gets_the_usual_port, .rows = ROWS(addresses))
 {
     scope(text_free) char *address = setup_with_port(addresses[_i][0], 7);
 
     ck_assert_str_eq(address, addresses[_i][1]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("config_file");
-
-    tcase_add_test(tc, an_edit_leaves_the_other_lines_as_they_are);
-    tcase_add_test(tc, repeated_settings_are_compared_from_the_end);
-    tcase_add_loop_test(tc, a_value_is_read_as_it_was_given_or_refused, 0, ROWS(values));
-    tcase_add_test(tc, only_passing_lines_are_dropped);
-    tcase_add_loop_test(tc, a_host_gets_the_usual_port, 0, ROWS(addresses));
-    return run_cases("config_file", tc);
 }

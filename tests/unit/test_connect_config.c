@@ -36,7 +36,7 @@ static void set_up(void)
 #define assert_has(text, piece)                                                                    \
     ck_assert_msg(strstr(buffer_text(text), piece), "%s", buffer_text(text))
 
-START_TEST(a_name_has_one_address_and_each_of_its_ports_a_listener)
+TEST(a_name_has_one_address_and_each_of_its_ports_a_listener)
 {
     scope(buffer_fini) struct buffer hosts = {0}, rules = {0};
 
@@ -51,9 +51,8 @@ START_TEST(a_name_has_one_address_and_each_of_its_ports_a_listener)
     assert_has(&rules, "{ 127.0.255.1 . 81 : 127.0.255.2 . 51681 }");
     assert_has(&rules, "{ 127.0.255.3 . 80 : 127.0.255.3 . 51681 }");
 }
-END_TEST
 
-START_TEST(a_name_that_would_be_more_than_a_word_is_not_valid)
+TEST(a_name_that_would_be_more_than_a_word_is_not_valid)
 {
     State__Endpoint *endpoint = add("web", "web", 80);
 
@@ -64,7 +63,6 @@ START_TEST(a_name_that_would_be_more_than_a_word_is_not_valid)
     endpoint->discovery_name = "web #";
     ck_assert(!connect_is_valid(&all));
 }
-END_TEST
 
 static const struct {
     State__EndpointProtocol protocol;
@@ -80,7 +78,7 @@ static const struct {
     {STATE__ENDPOINT_PROTOCOL__ENDPOINT_HTTP2, 300, 15, " proto h2\n"},
 };
 
-START_TEST(an_endpoint_has_its_protocol_and_timeouts)
+TEST(an_endpoint_has_its_protocol_and_timeouts, .rows = ROWS(sections))
 {
     scope(buffer_fini) struct buffer text = {0};
     State__Endpoint *endpoint = add("web", "web", 80);
@@ -93,9 +91,8 @@ START_TEST(an_endpoint_has_its_protocol_and_timeouts)
     assert_has(&text, "listen web:a0\n    bind fd@4\n    bind fd@5\n");
     assert_has(&text, sections[_i].piece);
 }
-END_TEST
 
-START_TEST(tasks_of_the_same_moment_ask_for_different_shares)
+TEST(tasks_of_the_same_moment_ask_for_different_shares)
 {
     static const char twin_id[] = "01a2af6ca338de54bd3eb5fda2239fc1";
     scope(buffer_fini) struct buffer one = {0}, other = {0};
@@ -108,9 +105,8 @@ START_TEST(tasks_of_the_same_moment_ask_for_different_shares)
     assert_has(&one, " _a0-7.connect.cais.internal ");
     assert_has(&other, " _a0-c1.connect.cais.internal ");
 }
-END_TEST
 
-START_TEST(a_task_without_the_name_server_does_not_start)
+TEST(a_task_without_the_name_server_does_not_start)
 {
     Supervise__Spec spec = SUPERVISE__SPEC__INIT;
     Worker__Assignment assignment = WORKER__ASSIGNMENT__INIT;
@@ -130,7 +126,6 @@ START_TEST(a_task_without_the_name_server_does_not_start)
     problem = connect_prepare(&spec, &network);
     ck_assert_msg(problem && strstr(problem, "name server"), "%s", problem);
 }
-END_TEST
 
 /* As HAProxy 2.6 has answered, with fewer columns at the end. */
 #define ROWS_SAID                                                                                  \
@@ -140,7 +135,7 @@ END_TEST
     "web:a0,BACKEND,0,0,0,1,410,33,3465,3627,0,0,,2,0,0,3,UP,2,2,0,,2,0,0,,1,2,0,,34,,1,4,,7,,,,"  \
     "0,31,0,0,2,0,,,,33,0,0,0,0,0,0,0,,,31,1,3,33,,,,,,,,,,,,,,http,,,,,,,,0\n"
 
-START_TEST(what_a_proxy_has_counted_is_read)
+TEST(what_a_proxy_has_counted_is_read)
 {
     Worker__ProxyUsage *usage = connect_usage_read(ROWS_SAID "\nPid: 23\nUptime_sec: 10\n");
     const Worker__EndpointUsage *web = usage->endpoints[0];
@@ -152,18 +147,5 @@ START_TEST(what_a_proxy_has_counted_is_read)
     ck_assert_ptr_null(connect_usage_read(ROWS_SAID));
     worker__proxy_usage__free_unpacked(usage, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("config");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, a_name_has_one_address_and_each_of_its_ports_a_listener);
-    tcase_add_test(tc, a_name_that_would_be_more_than_a_word_is_not_valid);
-    tcase_add_loop_test(tc, an_endpoint_has_its_protocol_and_timeouts, 0, ROWS(sections));
-    tcase_add_test(tc, tasks_of_the_same_moment_ask_for_different_shares);
-    tcase_add_test(tc, a_task_without_the_name_server_does_not_start);
-    tcase_add_test(tc, what_a_proxy_has_counted_is_read);
-    return run_cases("connect", tc);
-}
+SUITE(.set_up = set_up);

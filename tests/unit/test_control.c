@@ -78,15 +78,14 @@ static void ask_from_child(const char *question, const char *expected)
     }
 }
 
-START_TEST(a_question_gets_its_answer)
+TEST(a_question_gets_its_answer)
 {
     ask_from_child("{\"say\": \"ahoy\"}", "{\"echo\": \"ahoy\"}");
     loop_until(child_ended);
     ck_assert_int_eq(child_code, 0);
 }
-END_TEST
 
-START_TEST(an_answer_may_come_later)
+TEST(an_answer_may_come_later)
 {
     ask_from_child("{\"later\": true}", "{\"done\": 1}");
     loop_until(held);
@@ -94,9 +93,8 @@ START_TEST(an_answer_may_come_later)
     loop_until(child_ended);
     ck_assert_int_eq(child_code, 0);
 }
-END_TEST
 
-START_TEST(a_lab_that_ends_meanwhile_says_so)
+TEST(a_lab_that_ends_meanwhile_says_so)
 {
     ask_from_child("{\"later\": true}", "{}");
     loop_until(held);
@@ -106,9 +104,8 @@ START_TEST(a_lab_that_ends_meanwhile_says_so)
     control_answer(held, json_object()); /* To nowhere; nothing leaks. */
     control = NULL;
 }
-END_TEST
 
-START_TEST(no_lab_is_an_outcome)
+TEST(no_lab_is_an_outcome)
 {
     json_t *question = json_object();
     json_t *answer = NULL;
@@ -117,9 +114,8 @@ START_TEST(no_lab_is_an_outcome)
     ck_assert_ptr_null(answer);
     json_decref(question);
 }
-END_TEST
 
-START_TEST(what_is_no_question_is_refused)
+TEST(what_is_no_question_is_refused)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     char answer[128] = "";
@@ -138,9 +134,8 @@ START_TEST(what_is_no_question_is_refused)
     ck_assert_ptr_nonnull(strstr(answer, "not a question"));
     close(fd);
 }
-END_TEST
 
-START_TEST(a_path_too_long_for_a_socket_is_an_error)
+TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200];
     struct control_options options = {path, asked, NULL};
@@ -151,18 +146,5 @@ START_TEST(a_path_too_long_for_a_socket_is_an_error)
     ck_assert_int_eq(control_open(&loop, &options, &other), -ENAMETOOLONG);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("control");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_question_gets_its_answer);
-    tcase_add_test(tc, an_answer_may_come_later);
-    tcase_add_test(tc, a_lab_that_ends_meanwhile_says_so);
-    tcase_add_test(tc, no_lab_is_an_outcome);
-    tcase_add_test(tc, what_is_no_question_is_refused);
-    tcase_add_test(tc, a_path_too_long_for_a_socket_is_an_error);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

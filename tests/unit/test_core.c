@@ -3,7 +3,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
-START_TEST(a_write_to_any_manager_is_on_every_manager)
+TEST(a_write_to_any_manager_is_on_every_manager)
 {
     create_cluster(leader(), "one");
     create_cluster(follower(), "two");
@@ -13,9 +13,8 @@ START_TEST(a_write_to_any_manager_is_on_every_manager)
         ck_assert(has_cluster(&servers[i], "two"));
     }
 }
-END_TEST
 
-START_TEST(what_was_applied_is_visible_a_few_milliseconds_later)
+TEST(what_was_applied_is_visible_a_few_milliseconds_later)
 {
     struct server *asker = follower();
 
@@ -24,9 +23,8 @@ START_TEST(what_was_applied_is_visible_a_few_milliseconds_later)
     ck_assert(has_cluster(asker, "mine"));
     ck_assert(has_cluster(leader(), "mine"));
 }
-END_TEST
 
-START_TEST(a_new_cluster_shows_its_settings_with_its_first_answer)
+TEST(a_new_cluster_shows_its_settings_with_its_first_answer)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings;
@@ -36,7 +34,6 @@ START_TEST(a_new_cluster_shows_its_settings_with_its_first_answer)
     ck_assert_int_eq(table_settings(txn, &settings), 0);
     state__settings__free_unpacked(settings, NULL);
 }
-END_TEST
 
 static bool shows_key(struct server *server, const char *id)
 {
@@ -50,7 +47,7 @@ static bool shows_key(struct server *server, const char *id)
     return true;
 }
 
-START_TEST(who_may_do_what_is_visible_with_its_answer)
+TEST(who_may_do_what_is_visible_with_its_answer)
 {
     Operator__CreateAccessKeyRequest request = OPERATOR__CREATE_ACCESS_KEY_REQUEST__INIT;
     struct server *asker = follower();
@@ -63,10 +60,9 @@ START_TEST(who_may_do_what_is_visible_with_its_answer)
     ck_assert(shows_key(asker, request.id));
     ck_assert(shows_key(leader(), request.id));
 }
-END_TEST
 
 /* Terraform looks for its deployment among those that were made after its call. */
-START_TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
+TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     const uint64_t came_ms = WALL_MS + now_ms + 30;
@@ -86,9 +82,8 @@ START_TEST(a_call_that_comes_within_a_turn_makes_nothing_before_it_came)
     ck_assert_uint_eq(cluster->created_ms, came_ms);
     state__cluster__free_unpacked(cluster, NULL);
 }
-END_TEST
 
-START_TEST(a_follower_need_not_wait_for_a_heartbeat)
+TEST(a_follower_need_not_wait_for_a_heartbeat)
 {
     struct server *asker = follower();
     uint64_t began = now_ms;
@@ -102,9 +97,8 @@ START_TEST(a_follower_need_not_wait_for_a_heartbeat)
         ask_well(asker, "DescribeClusters", NULL);
     ck_assert_uint_lt(now_ms - began, 200);
 }
-END_TEST
 
-START_TEST(a_read_sees_every_acknowledged_write)
+TEST(a_read_sees_every_acknowledged_write)
 {
     struct server *asker = follower();
 
@@ -112,9 +106,8 @@ START_TEST(a_read_sees_every_acknowledged_write)
     ask_well(asker, "DescribeClusters", NULL);
     ck_assert(has_cluster(asker, "new"));
 }
-END_TEST
 
-START_TEST(a_cut_leader_answers_no_read_and_no_write)
+TEST(a_cut_leader_answers_no_read_and_no_write)
 {
     struct server *old = leader();
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
@@ -129,9 +122,8 @@ START_TEST(a_cut_leader_answers_no_read_and_no_write)
     run(2000);
     ck_assert(!has_cluster(leader(), "never"));
 }
-END_TEST
 
-START_TEST(a_stale_read_needs_nobody)
+TEST(a_stale_read_needs_nobody)
 {
     struct server *old = leader();
 
@@ -145,9 +137,8 @@ START_TEST(a_stale_read_needs_nobody)
     ck_assert(asked.answered);
     ck_assert_int_eq(asked.call.outcome, CALL_STALE);
 }
-END_TEST
 
-START_TEST(acknowledged_writes_survive_the_leader)
+TEST(acknowledged_writes_survive_the_leader)
 {
     struct server *old = leader();
 
@@ -163,7 +154,6 @@ START_TEST(acknowledged_writes_survive_the_leader)
     ck_assert(has_cluster(old, "kept"));
     ck_assert(has_cluster(old, "after"));
 }
-END_TEST
 
 static struct remote_listener many[9000];
 
@@ -195,7 +185,7 @@ static void submit_many(struct server *server, size_t count, Ecs__CreateClusterR
     }
 }
 
-START_TEST(calls_beyond_the_limit_are_refused_and_the_others_done)
+TEST(calls_beyond_the_limit_are_refused_and_the_others_done)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
@@ -206,9 +196,8 @@ START_TEST(calls_beyond_the_limit_are_refused_and_the_others_done)
     ck_assert_uint_eq(count_answered(CALL_NO_LEADER), sizeof many / sizeof *many - LIMIT_API_CALLS);
     forget_many();
 }
-END_TEST
 
-START_TEST(a_manager_that_is_far_behind_applies_in_portions)
+TEST(a_manager_that_is_far_behind_applies_in_portions)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     struct server *late = follower();
@@ -236,10 +225,9 @@ START_TEST(a_manager_that_is_far_behind_applies_in_portions)
                       LIMIT_API_CALLS / 1024); /* 512 in a turn, two turns a millisecond. */
     forget_many();
 }
-END_TEST
 
 /* What a follower would forward if it did not look at it. */
-START_TEST(a_forwarded_request_of_bad_form_is_not_done)
+TEST(a_forwarded_request_of_bad_form_is_not_done)
 {
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
     Ecs__CreateClusterRequest name = ECS__CREATE_CLUSTER_REQUEST__INIT;
@@ -253,9 +241,8 @@ START_TEST(a_forwarded_request_of_bad_form_is_not_done)
     ask(follower(), "CreateCluster", &name);
     ck_assert_int_ne(asked.call.outcome, CALL_DONE);
 }
-END_TEST
 
-START_TEST(an_operation_of_a_newer_manager_is_refused_by_its_name)
+TEST(an_operation_of_a_newer_manager_is_refused_by_its_name)
 {
     static const struct operation fold = {.name = "FoldCluster",
                                           .request = &ecs__create_cluster_request__descriptor,
@@ -268,7 +255,6 @@ START_TEST(an_operation_of_a_newer_manager_is_refused_by_its_name)
                      "The manager that leads is of an older version of cais, which does not know "
                      "FoldCluster: upgrade it.");
 }
-END_TEST
 
 static bool is_append_result(const Peer__PeerFrame *frame)
 {
@@ -292,7 +278,7 @@ static bool is_renewed_answered(void)
 
 /* The simulator's seed 49: the leader answers late, and the manager that had forwarded the call was
  * started again meanwhile and has forwarded another one. */
-START_TEST(a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart)
+TEST(a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart)
 {
     Ecs__CreateClusterRequest before = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__CreateClusterRequest after = ECS__CREATE_CLUSTER_REQUEST__INIT;
@@ -316,28 +302,5 @@ START_TEST(a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart)
     ck_assert_str_eq(renewed.call.result->name, "after");
     command__command_result__free_unpacked(renewed.call.result, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_write_to_any_manager_is_on_every_manager);
-    tcase_add_test(tc, what_was_applied_is_visible_a_few_milliseconds_later);
-    tcase_add_test(tc, a_new_cluster_shows_its_settings_with_its_first_answer);
-    tcase_add_test(tc, who_may_do_what_is_visible_with_its_answer);
-    tcase_add_test(tc, a_call_that_comes_within_a_turn_makes_nothing_before_it_came);
-    tcase_add_test(tc, a_follower_need_not_wait_for_a_heartbeat);
-    tcase_add_test(tc, a_read_sees_every_acknowledged_write);
-    tcase_add_test(tc, a_cut_leader_answers_no_read_and_no_write);
-    tcase_add_test(tc, a_stale_read_needs_nobody);
-    tcase_add_test(tc, acknowledged_writes_survive_the_leader);
-    tcase_add_test(tc, calls_beyond_the_limit_are_refused_and_the_others_done);
-    tcase_add_test(tc, a_manager_that_is_far_behind_applies_in_portions);
-    tcase_add_test(tc, a_forwarded_request_of_bad_form_is_not_done);
-    tcase_add_test(tc, an_operation_of_a_newer_manager_is_refused_by_its_name);
-    tcase_add_test(tc, a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

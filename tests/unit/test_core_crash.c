@@ -37,7 +37,7 @@ static void crash_and_restart(struct server *server)
     start(server);
 }
 
-START_TEST(an_applied_tail_that_was_not_committed_is_applied_again)
+TEST(an_applied_tail_that_was_not_committed_is_applied_again)
 {
     struct server *first = leader();
     struct core_status before, after;
@@ -54,10 +54,9 @@ START_TEST(an_applied_tail_that_was_not_committed_is_applied_again)
     run(200);
     ck_assert(has_cluster(first, "tail")); /* tear_down compares the tables of all. */
 }
-END_TEST
 
 /* Entries, too, are in no commit then: only in the journals. */
-START_TEST(what_was_acknowledged_survives_a_power_cut_of_all)
+TEST(what_was_acknowledged_survives_a_power_cut_of_all)
 {
     run(50);
     create_cluster(leader(), "kept");
@@ -70,9 +69,8 @@ START_TEST(what_was_acknowledged_survives_a_power_cut_of_all)
     for (size_t i = 0; i < CORES; i++)
         ck_assert(has_cluster(&servers[i], "kept"));
 }
-END_TEST
 
-START_TEST(a_full_journal_is_committed)
+TEST(a_full_journal_is_committed)
 {
     for (char name[] = "a"; name[0] <= 'z'; name[0]++) /* A page each: more than there is room. */
         create_cluster(leader(), name);
@@ -83,16 +81,5 @@ START_TEST(a_full_journal_is_committed)
     for (size_t i = 0; i < CORES; i++)
         ck_assert(has_cluster(&servers[i], "a") && has_cluster(&servers[i], "z"));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_crash");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, an_applied_tail_that_was_not_committed_is_applied_again);
-    tcase_add_test(tc, what_was_acknowledged_survives_a_power_cut_of_all);
-    tcase_add_test(tc, a_full_journal_is_committed);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

@@ -159,7 +159,7 @@ static void say_drained(uint64_t task_seq)
     ck_assert_int_eq(asked.call.outcome, CALL_DONE);
 }
 
-START_TEST(a_worker_is_told_to_stop_a_task_when_that_has_drained)
+TEST(a_worker_is_told_to_stop_a_task_when_that_has_drained)
 {
     struct found task;
 
@@ -185,14 +185,5 @@ START_TEST(a_worker_is_told_to_stop_a_task_when_that_has_drained)
     ck_assert_uint_eq(stop_after_ms, 1500); /* Clients may have its address from DNS. */
     world_assigns = NULL;
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_draining");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worker_is_told_to_stop_a_task_when_that_has_drained);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

@@ -51,7 +51,7 @@ static void scale_to(int32_t count)
     ask_well(leader(), "UpdateService", &request);
 }
 
-START_TEST(any_worker_gets_files_once_there_is_a_store)
+TEST(any_worker_gets_files_once_there_is_a_store)
 {
     world_configures = configure;
     add_workers();
@@ -72,14 +72,5 @@ START_TEST(any_worker_gets_files_once_there_is_a_store)
     run_with_workers(2000);
     ck_assert_uint_eq(starts(), 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("environment_files");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, any_worker_gets_files_once_there_is_a_store);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

@@ -144,17 +144,16 @@ static void check_outcome(bool passed)
     }
 }
 
-START_TEST(an_entry_that_ends_all_is_passed_over_by_all)
+TEST(an_entry_that_ends_all_is_passed_over_by_all)
 {
     plant_entry();
     run_on_until(all_lead_on, AGREED_MS);
     check_outcome(true);
     ck_assert_uint_le(deaths, CORES);
 }
-END_TEST
 
 /* As clients do that were not answered. Another request of its kind is taken. */
-START_TEST(the_same_request_is_refused_for_a_while)
+TEST(the_same_request_is_refused_for_a_while)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
 
@@ -170,9 +169,8 @@ START_TEST(the_same_request_is_refused_for_a_while)
     create_cluster(leader(), "planted");
     wall_ahead_ms = 0;
 }
-END_TEST
 
-START_TEST(one_that_was_ended_alone_applies_it_in_its_next_life)
+TEST(one_that_was_ended_alone_applies_it_in_its_next_life, .rows = 2)
 {
     size_t odd = number_of(_i ? leader() : follower());
 
@@ -185,10 +183,9 @@ START_TEST(one_that_was_ended_alone_applies_it_in_its_next_life)
     run_on_until(all_lead_on, AGREED_MS);
     check_outcome(false);
 }
-END_TEST
 
 /* With _i 1 it is two of three: the one that has applied the entry leads, and nothing is lost. */
-START_TEST(whom_it_ends_twice_fetches_the_tables_of_who_has_applied_it)
+TEST(whom_it_ends_twice_fetches_the_tables_of_who_has_applied_it, .rows = 2)
 {
     size_t well = number_of(_i ? follower() : leader());
 
@@ -199,10 +196,9 @@ START_TEST(whom_it_ends_twice_fetches_the_tables_of_who_has_applied_it)
     check_outcome(false);
     ck_assert_uint_eq(deaths, _i ? 4 : 2);
 }
-END_TEST
 
 /* It had applied the entry while it was cut off, and the others have passed over it. */
-START_TEST(who_has_applied_what_was_passed_over_fetches_the_others_tables)
+TEST(who_has_applied_what_was_passed_over_fetches_the_others_tables)
 {
     struct server *odd = leader();
 
@@ -217,9 +213,8 @@ START_TEST(who_has_applied_what_was_passed_over_fetches_the_others_tables)
     check_outcome(true);
     ck_assert_uint_eq(deaths, CORES - 1);
 }
-END_TEST
 
-START_TEST(one_that_is_away_is_waited_for_but_not_for_ever)
+TEST(one_that_is_away_is_waited_for_but_not_for_ever)
 {
     struct server *away = follower();
 
@@ -236,7 +231,6 @@ START_TEST(one_that_is_away_is_waited_for_but_not_for_ever)
     check_outcome(true);
     ck_assert_uint_eq(deaths, CORES);
 }
-END_TEST
 
 static void set_up_lives(void)
 {
@@ -254,17 +248,4 @@ static void tear_down_lives(void)
     tear_down();
 }
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_fatal");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up_lives, tear_down_lives);
-    tcase_add_test(tc, an_entry_that_ends_all_is_passed_over_by_all);
-    tcase_add_test(tc, the_same_request_is_refused_for_a_while);
-    tcase_add_loop_test(tc, one_that_was_ended_alone_applies_it_in_its_next_life, 0, 2);
-    tcase_add_loop_test(tc, whom_it_ends_twice_fetches_the_tables_of_who_has_applied_it, 0, 2);
-    tcase_add_test(tc, who_has_applied_what_was_passed_over_fetches_the_others_tables);
-    tcase_add_test(tc, one_that_is_away_is_waited_for_but_not_for_ever);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up_lives, .tear_down = tear_down_lives);

@@ -35,7 +35,7 @@ static void say(const char *impairment)
     workers[0].impairment = impairment;
 }
 
-START_TEST(every_manager_knows_and_the_log_hears_of_changes_alone)
+TEST(every_manager_knows_and_the_log_hears_of_changes_alone)
 {
     uint64_t index;
 
@@ -53,9 +53,8 @@ START_TEST(every_manager_knows_and_the_log_hears_of_changes_alone)
     ck_assert_all_say("no skopeo since");
     ck_assert_uint_eq(last_index(), index + 1);
 }
-END_TEST
 
-START_TEST(one_that_cannot_make_up_its_mind_does_not_fill_the_log)
+TEST(one_that_cannot_make_up_its_mind_does_not_fill_the_log)
 {
     uint64_t index;
 
@@ -69,9 +68,8 @@ START_TEST(one_that_cannot_make_up_its_mind_does_not_fill_the_log)
     }
     ck_assert_uint_le(last_index(), index + 7); /* In thirty seconds. */
 }
-END_TEST
 
-START_TEST(the_next_leader_knows_too_and_places_elsewhere)
+TEST(the_next_leader_knows_too_and_places_elsewhere)
 {
     struct server *old;
     uint64_t index;
@@ -96,16 +94,5 @@ START_TEST(the_next_leader_knows_too_and_places_elsewhere)
     run_with_workers(1000);
     ck_assert_all_say("no skopeo since");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_health");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, every_manager_knows_and_the_log_hears_of_changes_alone);
-    tcase_add_test(tc, one_that_cannot_make_up_its_mind_does_not_fill_the_log);
-    tcase_add_test(tc, the_next_leader_knows_too_and_places_elsewhere);
-    return run_cases("core_health", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

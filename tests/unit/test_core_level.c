@@ -108,14 +108,13 @@ static void restart(struct server *server, uint32_t version)
     run_until(has_leader, 3000);
 }
 
-START_TEST(a_new_cluster_is_of_the_level_of_its_first_leader)
+TEST(a_new_cluster_is_of_the_level_of_its_first_leader)
 {
     for (size_t i = 0; i < CORES; i++)
         ck_assert_uint_eq(level_of(&servers[i]), 1);
 }
-END_TEST
 
-START_TEST(the_level_rises_when_the_last_manager_is_upgraded)
+TEST(the_level_rises_when_the_last_manager_is_upgraded)
 {
     Ecs__DeleteClusterRequest request = ECS__DELETE_CLUSTER_REQUEST__INIT;
 
@@ -134,7 +133,6 @@ START_TEST(the_level_rises_when_the_last_manager_is_upgraded)
         ck_assert_uint_eq(level_of(&servers[i]), 2);
     ask_well(follower(), "DeleteCluster", &request);
 }
-END_TEST
 
 static uint64_t first_entry(const struct server *server)
 {
@@ -147,7 +145,7 @@ static uint64_t first_entry(const struct server *server)
 }
 
 /* A program that knows no such low levels any more could not go through it. */
-START_TEST(who_joins_after_that_is_not_sent_the_log_from_its_beginning)
+TEST(who_joins_after_that_is_not_sent_the_log_from_its_beginning)
 {
     for (size_t i = 0; i < CORES; i++)
         restart(&servers[i], 2);
@@ -155,9 +153,8 @@ START_TEST(who_joins_after_that_is_not_sent_the_log_from_its_beginning)
     for (size_t i = 0; i < CORES; i++)
         ck_assert_uint_gt(first_entry(&servers[i]), 1);
 }
-END_TEST
 
-START_TEST(a_new_member_of_an_old_request_is_named)
+TEST(a_new_member_of_an_old_request_is_named)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
@@ -172,7 +169,6 @@ START_TEST(a_new_member_of_an_old_request_is_named)
     request.n_tags = 0;
     ask_well(&servers[0], "CreateCluster", &request);
 }
-END_TEST
 
 static bool has_tags(struct server *server, const char *name)
 {
@@ -188,7 +184,7 @@ static bool has_tags(struct server *server, const char *name)
 }
 
 /* As older managers do: asked of them or of another one, a request has the same answer. */
-START_TEST(a_new_member_is_passed_over_if_older_programs_do_so)
+TEST(a_new_member_is_passed_over_if_older_programs_do_so)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__DeleteClusterRequest new_one = ECS__DELETE_CLUSTER_REQUEST__INIT;
@@ -214,9 +210,8 @@ START_TEST(a_new_member_is_passed_over_if_older_programs_do_so)
     run(200);
     ck_assert(has_tags(&servers[0], "later"));
 }
-END_TEST
 
-START_TEST(one_that_they_refuse_is_refused_by_all)
+TEST(one_that_they_refuse_is_refused_by_all)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
     Ecs__ClusterServiceConnectDefaultsRequest defaults =
@@ -230,7 +225,6 @@ START_TEST(one_that_they_refuse_is_refused_by_all)
             "serviceConnectDefaults of CreateCluster has to wait until all managers know it: "
             "upgrade m2 and m3, or start them without --max-level.");
 }
-END_TEST
 
 static struct rpc rpc;
 static bool rpc_ended;
@@ -284,7 +278,7 @@ static void check_version(struct server *server, const char *version)
     state__worker__free_unpacked(worker, NULL);
 }
 
-START_TEST(a_newer_worker_is_taken_for_what_all_managers_know)
+TEST(a_newer_worker_is_taken_for_what_all_managers_know)
 {
     restart(&servers[0], 2);
     restart(&servers[1], 2);
@@ -299,9 +293,8 @@ START_TEST(a_newer_worker_is_taken_for_what_all_managers_know)
     ck_assert_int_eq(register_newer(leader(), 2), WORKER__OUTCOME__OK);
     check_version(&servers[0], "9");
 }
-END_TEST
 
-START_TEST(a_manager_that_is_away_holds_it_back)
+TEST(a_manager_that_is_away_holds_it_back)
 {
     struct server *away = follower();
 
@@ -322,9 +315,8 @@ START_TEST(a_manager_that_is_away_holds_it_back)
     run(500);
     ck_assert_uint_eq(level_of(away), 2);
 }
-END_TEST
 
-START_TEST(an_older_program_does_not_take_up_a_newer_state)
+TEST(an_older_program_does_not_take_up_a_newer_state)
 {
     struct core_config config = {.id = 1, .env = servers[0].env, .levels = {.highest = 1}};
 
@@ -339,7 +331,6 @@ START_TEST(an_older_program_does_not_take_up_a_newer_state)
     ck_assert_int_eq(core_open(&config, now_ms, WALL_MS, &servers[0].core), -ENOPKG);
     begin(&servers[0], 2);
 }
-END_TEST
 
 /* Nobody was there to take them. */
 static void lose_packets(const struct server *to)
@@ -364,7 +355,7 @@ static bool sees_chunks(const Peer__PeerFrame *frame)
 
 /* It was away when the level rose, and is not what it had said before. With _i 1 the command that
  * raised it is in the log no more, and what it fetches instead says so. */
-START_TEST(an_older_program_ends_where_the_level_rises)
+TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
 {
     struct server *old = follower();
     char name[] = "a";
@@ -401,23 +392,5 @@ START_TEST(an_older_program_ends_where_the_level_rises)
     ck_assert_uint_eq(level_of(old), 1);
     ck_assert_int_eq(fetched, _i);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("level");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up_old, tear_down);
-    tcase_add_test(tc, a_new_cluster_is_of_the_level_of_its_first_leader);
-    tcase_add_test(tc, the_level_rises_when_the_last_manager_is_upgraded);
-    tcase_add_test(tc, who_joins_after_that_is_not_sent_the_log_from_its_beginning);
-    tcase_add_test(tc, a_new_member_of_an_old_request_is_named);
-    tcase_add_test(tc, a_new_member_is_passed_over_if_older_programs_do_so);
-    tcase_add_test(tc, one_that_they_refuse_is_refused_by_all);
-    tcase_add_test(tc, a_newer_worker_is_taken_for_what_all_managers_know);
-    tcase_add_test(tc, a_manager_that_is_away_holds_it_back);
-    tcase_add_test(tc, an_older_program_does_not_take_up_a_newer_state);
-    tcase_add_loop_test(tc, an_older_program_ends_where_the_level_rises, 0, 2);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up_old, .tear_down = tear_down);

@@ -104,7 +104,7 @@ static size_t first_beside(const struct server *server)
     return server == &servers[0] ? 1 : 0;
 }
 
-START_TEST(each_of_many_is_told_the_same_of_their_return)
+TEST(each_of_many_is_told_the_same_of_their_return)
 {
     size_t successor = first_beside(leader());
 
@@ -113,11 +113,10 @@ START_TEST(each_of_many_is_told_the_same_of_their_return)
     all_say(say_pull); /* There is nothing new: it waits for its time. */
     all_know(MANY * EACH_US / 1000, &members[successor]);
 }
-END_TEST
 
 /* The next one may be lost, too, before it has answered a Pull. By then the last one is there
  * again, unless it stays away. */
-START_TEST(who_comes_back_to_a_new_leader_is_told_at_once)
+TEST(who_comes_back_to_a_new_leader_is_told_at_once)
 {
     struct server *old = leader();
     const struct member *third;
@@ -135,7 +134,6 @@ START_TEST(who_comes_back_to_a_new_leader_is_told_at_once)
     all_know(MANY * EACH_US / 1000, third);
     start(old);
 }
-END_TEST
 
 static size_t awaited(void)
 {
@@ -156,7 +154,7 @@ static struct server *change_leader_of_all(void)
     return old;
 }
 
-START_TEST(a_new_leader_awaits_workers_until_they_have_reported)
+TEST(a_new_leader_awaits_workers_until_they_have_reported)
 {
     struct server *old = change_leader_of_all();
 
@@ -169,9 +167,8 @@ START_TEST(a_new_leader_awaits_workers_until_they_have_reported)
     ck_assert_uint_eq(awaited(), 0);
     start(old);
 }
-END_TEST
 
-START_TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
+TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
 {
     struct server *old = change_leader_of_all();
 
@@ -186,9 +183,8 @@ START_TEST(nobody_is_given_up_while_a_crowd_is_still_coming_back)
     ck_assert_uint_eq(leader()->core->connected, 0);
     start(old);
 }
-END_TEST
 
-START_TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
+TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
 {
     struct server *old = change_leader_of_all();
 
@@ -202,9 +198,8 @@ START_TEST(a_leader_that_was_asleep_still_waits_for_the_crowd)
     ck_assert_uint_ge(leader()->core->connected, MANY - 4);
     start(old);
 }
-END_TEST
 
-START_TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
+TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
 {
     struct server *old = change_leader_of_all();
 
@@ -215,19 +210,5 @@ START_TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
     ck_assert_uint_eq(leader()->core->connected, MANY - 1);
     start(old);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_return");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_of_many_is_told_the_same_of_their_return);
-    tcase_add_test(tc, who_comes_back_to_a_new_leader_is_told_at_once);
-    tcase_add_test(tc, a_new_leader_awaits_workers_until_they_have_reported);
-    tcase_add_test(tc, nobody_is_given_up_while_a_crowd_is_still_coming_back);
-    tcase_add_test(tc, a_leader_that_was_asleep_still_waits_for_the_crowd);
-    tcase_add_test(tc, a_crowd_that_is_back_in_time_does_not_put_off_a_loss);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

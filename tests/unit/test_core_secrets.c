@@ -31,7 +31,7 @@ static void register_with_secret(void)
     ask_well(leader(), "RegisterTaskDefinition", &request);
 }
 
-START_TEST(a_secret_goes_where_a_task_is_to_start_once)
+TEST(a_secret_goes_where_a_task_is_to_start_once)
 {
     size_t given = 0;
 
@@ -51,14 +51,5 @@ START_TEST(a_secret_goes_where_a_task_is_to_start_once)
     for (size_t i = 0; i < WORKERS; i++)
         ck_assert_str_eq(buffer_text(&workers[i].secrets), running_on(i) ? "db=hidden, " : "");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("secrets");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_secret_goes_where_a_task_is_to_start_once);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

@@ -42,7 +42,7 @@ static void ask_stale(struct server *server)
     ck_assert_int_eq(asked.call.outcome, CALL_STALE);
 }
 
-START_TEST(full_maps_end_no_process_and_pass)
+TEST(full_maps_end_no_process_and_pass)
 {
     size_t used, map;
 
@@ -69,10 +69,9 @@ START_TEST(full_maps_end_no_process_and_pass)
     for (size_t i = 0; i < CORES; i++)
         ck_assert(has_cluster(&servers[i], "after"));
 }
-END_TEST
 
 /* What begins with a map that is full already serves what needs no space, and waits for some. */
-START_TEST(a_core_that_begins_on_a_full_map_waits_for_space)
+TEST(a_core_that_begins_on_a_full_map_waits_for_space)
 {
     struct server *late = follower();
     struct core_status status;
@@ -94,7 +93,6 @@ START_TEST(a_core_that_begins_on_a_full_map_waits_for_space)
     run(3000);
     ck_assert(has_cluster(late, "c299"));
 }
-END_TEST
 
 /* No disk has so much: it counts as nearly full. */
 static void make_short(struct server *server)
@@ -129,7 +127,7 @@ static bool is_listed_full(const struct server *full)
     return same;
 }
 
-START_TEST(a_leader_whose_disk_is_nearly_full_hands_on)
+TEST(a_leader_whose_disk_is_nearly_full_hands_on)
 {
     Operator__TransferLeadershipRequest request = OPERATOR__TRANSFER_LEADERSHIP_REQUEST__INIT;
     struct server *full = follower();
@@ -148,7 +146,6 @@ START_TEST(a_leader_whose_disk_is_nearly_full_hands_on)
     create_cluster(full, "forwarded"); /* A majority has space. */
     no_longer_short(full);
 }
-END_TEST
 
 static bool refuses_to_add(struct server *server)
 {
@@ -160,7 +157,7 @@ static bool refuses_to_add(struct server *server)
            strstr(asked.call.result->problem->text, "is full but for its reserve");
 }
 
-START_TEST(what_no_majority_has_space_for_is_refused_and_the_rest_goes_on)
+TEST(what_no_majority_has_space_for_is_refused_and_the_rest_goes_on)
 {
     Ecs__DeleteClusterRequest request = ECS__DELETE_CLUSTER_REQUEST__INIT;
     struct server *with_space;
@@ -184,9 +181,8 @@ START_TEST(what_no_majority_has_space_for_is_refused_and_the_rest_goes_on)
     create_cluster(leader(), "new");
     ck_assert(!has_cluster(leader(), "refused"));
 }
-END_TEST
 
-START_TEST(a_map_grows_before_it_is_full)
+TEST(a_map_grows_before_it_is_full)
 {
     size_t used, map, first[CORES];
     char name[32];
@@ -210,18 +206,5 @@ START_TEST(a_map_grows_before_it_is_full)
     }
     world_map_grows = false;
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_space");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, full_maps_end_no_process_and_pass);
-    tcase_add_test(tc, a_core_that_begins_on_a_full_map_waits_for_space);
-    tcase_add_test(tc, a_leader_whose_disk_is_nearly_full_hands_on);
-    tcase_add_test(tc, what_no_majority_has_space_for_is_refused_and_the_rest_goes_on);
-    tcase_add_test(tc, a_map_grows_before_it_is_full);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

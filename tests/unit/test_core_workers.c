@@ -4,7 +4,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
 
-START_TEST(a_service_is_placed_evenly_and_runs)
+TEST(a_service_is_placed_evenly_and_runs)
 {
     add_workers();
     run_with_workers(200);
@@ -15,7 +15,6 @@ START_TEST(a_service_is_placed_evenly_and_runs)
         ck_assert_uint_eq(running_on(i), 1);
     ck_assert_uint_eq(running_in_tables(), 6);
 }
-END_TEST
 
 static void remove_worker(const char *id)
 {
@@ -27,7 +26,7 @@ static void remove_worker(const char *id)
     ask_well(leader(), "DeregisterContainerInstance", &request);
 }
 
-START_TEST(a_cluster_without_workers_runs_no_task_but_answers_a_retry)
+TEST(a_cluster_without_workers_runs_no_task_but_answers_a_retry)
 {
     static const char nobody[] = "No Container Instances were found in your cluster.";
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
@@ -58,9 +57,8 @@ START_TEST(a_cluster_without_workers_runs_no_task_but_answers_a_retry)
     ask(leader(), "RunTask", &request);
     ck_assert_ptr_nonnull(asked.call.result->problem);
 }
-END_TEST
 
-START_TEST(a_silent_worker_is_replaced_and_obeys_when_it_returns)
+TEST(a_silent_worker_is_replaced_and_obeys_when_it_returns)
 {
     add_workers();
     run_with_workers(200);
@@ -76,9 +74,8 @@ START_TEST(a_silent_worker_is_replaced_and_obeys_when_it_returns)
     ck_assert_uint_eq(workers[0].task_count, 1); /* It is given nothing that runs elsewhere. */
     ck_assert_uint_eq(running_in_tables(), 6);
 }
-END_TEST
 
-START_TEST(a_change_of_leader_starts_no_task_and_stops_none)
+TEST(a_change_of_leader_starts_no_task_and_stops_none)
 {
     struct server *old;
 
@@ -99,9 +96,8 @@ START_TEST(a_change_of_leader_starts_no_task_and_stops_none)
     run_with_workers(1000);
     ck_assert_uint_eq(starts(), 6);
 }
-END_TEST
 
-START_TEST(workers_that_come_back_to_a_new_leader_cost_the_log_nothing)
+TEST(workers_that_come_back_to_a_new_leader_cost_the_log_nothing)
 {
     struct server *old = leader();
     uint64_t index;
@@ -124,9 +120,8 @@ START_TEST(workers_that_come_back_to_a_new_leader_cost_the_log_nothing)
     ck_assert_uint_eq(last_index(), index + 1);
     start(old);
 }
-END_TEST
 
-START_TEST(a_newcomer_is_refused_at_the_address_of_one_that_lives)
+TEST(a_newcomer_is_refused_at_the_address_of_one_that_lives)
 {
     add_workers();
     workers[1].silent = true;
@@ -146,7 +141,6 @@ START_TEST(a_newcomer_is_refused_at_the_address_of_one_that_lives)
     run_with_workers(1000);
     ck_assert_msg(workers[0].registered, "this one had been here");
 }
-END_TEST
 
 static void put_alone(struct server *server)
 {
@@ -157,7 +151,7 @@ static void put_alone(struct server *server)
     ck_assert_int_eq(txn_commit(txn), 0);
 }
 
-START_TEST(after_a_restore_workers_have_minutes_to_come_back)
+TEST(after_a_restore_workers_have_minutes_to_come_back)
 {
     add_workers();
     run_with_workers(200);
@@ -189,7 +183,6 @@ START_TEST(after_a_restore_workers_have_minutes_to_come_back)
     workers[1].silent = workers[WORKERS - 1].silent = false;
     run_with_workers(3000);
 }
-END_TEST
 
 static void break_connections(void)
 {
@@ -214,7 +207,7 @@ static void lead_again(struct server *first)
     } while (leader() != first);
 }
 
-START_TEST(a_new_leader_waits_for_workers_as_the_restored_one_did)
+TEST(a_new_leader_waits_for_workers_as_the_restored_one_did)
 {
     add_workers();
     run_with_workers(200);
@@ -238,9 +231,8 @@ START_TEST(a_new_leader_waits_for_workers_as_the_restored_one_did)
     ck_assert_uint_gt(starts(), 6);
     start(&servers[0]);
 }
-END_TEST
 
-START_TEST(a_leader_that_was_asleep_loses_no_worker)
+TEST(a_leader_that_was_asleep_loses_no_worker)
 {
     add_workers();
     run_with_workers(200);
@@ -251,9 +243,8 @@ START_TEST(a_leader_that_was_asleep_loses_no_worker)
     run_with_workers(6000);
     ck_assert_uint_eq(starts(), 6);
 }
-END_TEST
 
-START_TEST(what_was_decided_is_still_so_after_all_restarted)
+TEST(what_was_decided_is_still_so_after_all_restarted)
 {
     add_workers();
     run_with_workers(200);
@@ -270,7 +261,6 @@ START_TEST(what_was_decided_is_still_so_after_all_restarted)
     ck_assert_uint_eq(starts(), 6);
     ck_assert_uint_eq(running_in_tables(), 6);
 }
-END_TEST
 
 /* A worker's call whose answer is a Report's. */
 static Worker__Outcome report_outcome;
@@ -288,7 +278,7 @@ static bool is_report_answered(void)
     return report_answered;
 }
 
-START_TEST(a_report_too_large_for_the_log_is_refused_and_the_leader_stays)
+TEST(a_report_too_large_for_the_log_is_refused_and_the_leader_stays)
 {
     Worker__ReportRequest request = WORKER__REPORT_REQUEST__INIT;
     Command__TaskReport report = COMMAND__TASK_REPORT__INIT, *reports[] = {&report};
@@ -313,7 +303,6 @@ START_TEST(a_report_too_large_for_the_log_is_refused_and_the_leader_stays)
     ck_assert_ptr_eq(leader(), first);
     free(reason);
 }
-END_TEST
 
 static bool all_are_told_of_two(void)
 {
@@ -323,7 +312,7 @@ static bool all_are_told_of_two(void)
     return true;
 }
 
-START_TEST(workers_that_stay_registered_hear_of_managers_that_go)
+TEST(workers_that_stay_registered_hear_of_managers_that_go)
 {
     Operator__RemoveManagerRequest request = OPERATOR__REMOVE_MANAGER_REQUEST__INIT;
 
@@ -340,9 +329,8 @@ START_TEST(workers_that_stay_registered_hear_of_managers_that_go)
     run_with_workers(3000);
     ck_assert_uint_eq(workers[0].named, 0); /* Once is enough. */
 }
-END_TEST
 
-START_TEST(a_clock_that_was_never_set_forgets_no_client_token)
+TEST(a_clock_that_was_never_set_forgets_no_client_token)
 {
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     struct server *first = leader();
@@ -363,7 +351,6 @@ START_TEST(a_clock_that_was_never_set_forgets_no_client_token)
     }
     ask_well(leader(), "CreateService", &request); /* The same answer, not "already exists". */
 }
-END_TEST
 
 static size_t tasks_in_tables(void)
 {
@@ -376,7 +363,7 @@ static size_t tasks_in_tables(void)
 }
 
 /* More than one step of housekeeping forgets; and they do not wait a minute for each other. */
-START_TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
+TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
 {
     Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
 
@@ -398,27 +385,5 @@ START_TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
     ck_assert_uint_eq(tasks_in_tables(), 0);
     wall_ahead_ms = 0;
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("core_workers");
-
-    tcase_set_timeout(tc, 120);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_service_is_placed_evenly_and_runs);
-    tcase_add_test(tc, a_cluster_without_workers_runs_no_task_but_answers_a_retry);
-    tcase_add_test(tc, a_silent_worker_is_replaced_and_obeys_when_it_returns);
-    tcase_add_test(tc, a_change_of_leader_starts_no_task_and_stops_none);
-    tcase_add_test(tc, workers_that_come_back_to_a_new_leader_cost_the_log_nothing);
-    tcase_add_test(tc, after_a_restore_workers_have_minutes_to_come_back);
-    tcase_add_test(tc, a_new_leader_waits_for_workers_as_the_restored_one_did);
-    tcase_add_test(tc, a_leader_that_was_asleep_loses_no_worker);
-    tcase_add_test(tc, what_was_decided_is_still_so_after_all_restarted);
-    tcase_add_test(tc, a_report_too_large_for_the_log_is_refused_and_the_leader_stays);
-    tcase_add_test(tc, a_newcomer_is_refused_at_the_address_of_one_that_lives);
-    tcase_add_test(tc, workers_that_stay_registered_hear_of_managers_that_go);
-    tcase_add_test(tc, a_clock_that_was_never_set_forgets_no_client_token);
-    tcase_add_test(tc, many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour);
-    return run_cases("core", tc);
-}
+SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);

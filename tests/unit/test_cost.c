@@ -55,7 +55,7 @@ static void run_an_hour(void)
     run(&(struct tasks){JOB, 1, 1024, 1024, 2, 0, 0}, T0, 60, BOTH);
 }
 
-START_TEST(without_prices_there_are_amounts_and_no_cost)
+TEST(without_prices_there_are_amounts_and_no_cost)
 {
     managers_open();
     run_an_hour();
@@ -74,9 +74,8 @@ START_TEST(without_prices_there_are_amounts_and_no_cost)
     ck_assert_near(cost->rows[0]->task_hours, 1);
     managers_close();
 }
-END_TEST
 
-START_TEST(each_place_has_its_price_and_a_new_price_holds_for_the_past)
+TEST(each_place_has_its_price_and_a_new_price_holds_for_the_past)
 {
     managers_open();
     run_an_hour();
@@ -106,9 +105,8 @@ START_TEST(each_place_has_its_price_and_a_new_price_holds_for_the_past)
     ck_assert_ptr_null(cost->currency);
     managers_close();
 }
-END_TEST
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused)
 {
     static const char *const prices[][2] = {
         {"{'prices':[{'gbHour':1}]}", "need a currency"},
@@ -139,9 +137,8 @@ START_TEST(what_makes_no_sense_is_refused)
     }
     managers_close();
 }
-END_TEST
 
-START_TEST(days_add_up_to_calendar_months)
+TEST(days_add_up_to_calendar_months)
 {
     enum { DAYS = 120 }; /* Until 2024-03-13: the February has 29 days. */
     static const double hours[] = {16, 31, 31, 29, 13};
@@ -165,9 +162,8 @@ START_TEST(days_add_up_to_calendar_months)
     ck_assert_int_eq(cost->periods[0]->recorded_seconds, 4 * 60);
     managers_close();
 }
-END_TEST
 
-START_TEST(a_stretch_that_is_in_a_file_is_not_taken_again)
+TEST(a_stretch_that_is_in_a_file_is_not_taken_again)
 {
     struct metric_store_config config = {
         .ladder = &ledger_ladder, .most_bytes = 1 << 20, .series_most = 1, .flush_s = 1};
@@ -196,9 +192,8 @@ START_TEST(a_stretch_that_is_in_a_file_is_not_taken_again)
     metric_store_close(store);
     scratch_remove();
 }
-END_TEST
 
-START_TEST(each_period_comes_from_the_manager_that_has_most_of_it)
+TEST(each_period_comes_from_the_manager_that_has_most_of_it)
 {
     const struct tasks web = {WEB_A, 1, 1024, 1024, 0, 0, 0};
 
@@ -219,9 +214,8 @@ START_TEST(each_period_comes_from_the_manager_that_has_most_of_it)
     ck_assert_near(cost->rows[2]->vcpu_hours, 0.5);
     managers_close();
 }
-END_TEST
 
-START_TEST(a_manager_that_was_away_gets_each_stretch_once)
+TEST(a_manager_that_was_away_gets_each_stretch_once)
 {
     const struct tasks web = {WEB_A, 1, 1024, 1024, 0, 0, 0};
 
@@ -249,9 +243,8 @@ START_TEST(a_manager_that_was_away_gets_each_stretch_once)
     ck_assert_int_eq(cost->periods[0]->recorded_seconds, HOUR);
     managers_close();
 }
-END_TEST
 
-START_TEST(a_stretch_that_is_not_whole_stays_a_gap)
+TEST(a_stretch_that_is_not_whole_stays_a_gap)
 {
     Metrics__Ledger told = METRICS__LEDGER__INIT;
 
@@ -265,9 +258,8 @@ START_TEST(a_stretch_that_is_not_whole_stays_a_gap)
     ck_assert_int_eq(cost->periods[0]->recorded_seconds, 0);
     managers_close();
 }
-END_TEST
 
-START_TEST(many_groups_come_in_pages_of_whole_periods)
+TEST(many_groups_come_in_pages_of_whole_periods)
 {
     managers_open();
     for (unsigned i = 0; i < 999; i++) {
@@ -282,13 +274,12 @@ START_TEST(many_groups_come_in_pages_of_whole_periods)
     ck_assert(cost->n_periods == 2 && cost->n_rows == 999 && !cost->has_next_since);
     managers_close();
 }
-END_TEST
 
 /* ---- advice */
 
 #define ADVICE "{'advice':true,'adviceAfterSeconds':3600}"
 
-START_TEST(advice_goes_by_the_peak_and_ends_when_it_is_followed)
+TEST(advice_goes_by_the_peak_and_ends_when_it_is_followed)
 {
     managers_open();
     create_cluster("default");
@@ -317,9 +308,8 @@ START_TEST(advice_goes_by_the_peak_and_ends_when_it_is_followed)
     ck_assert_uint_eq(cost->n_advice, 0);
     managers_close();
 }
-END_TEST
 
-START_TEST(no_advice_on_what_is_deleted_or_hardly_measured)
+TEST(no_advice_on_what_is_deleted_or_hardly_measured)
 {
     managers_open();
     create_cluster("default");
@@ -339,9 +329,8 @@ START_TEST(no_advice_on_what_is_deleted_or_hardly_measured)
     ck_assert_uint_eq(cost->n_advice, 0);
     managers_close();
 }
-END_TEST
 
-START_TEST(the_advice_for_fargate_is_one_of_its_sizes)
+TEST(the_advice_for_fargate_is_one_of_its_sizes)
 {
     scope(message_free) ProtobufCMessage *request =
         request_of(&ecs__register_task_definition_request__descriptor,
@@ -360,9 +349,8 @@ START_TEST(the_advice_for_fargate_is_one_of_its_sizes)
     ck_assert_int_eq(cost->advice[0]->advised_cpu, 512);     /* and 256 go with 2,048 at most. */
     managers_close();
 }
-END_TEST
 
-START_TEST(a_name_in_csv_stays_text)
+TEST(a_name_in_csv_stays_text)
 {
     static const char *const rows[][2] = {
         {"web", "\"web\""},    {"", "\"\""},          {"a,\"b\"\n;=c", "\"a,\"\"b\"\"\n;=c\""},
@@ -380,15 +368,5 @@ START_TEST(a_name_in_csv_stays_text)
         ck_assert_str_eq(text, rows[i][1]);
     }
 }
-END_TEST
 
-RUN_TESTS("cost", without_prices_there_are_amounts_and_no_cost,
-          each_place_has_its_price_and_a_new_price_holds_for_the_past,
-          what_makes_no_sense_is_refused, days_add_up_to_calendar_months,
-          a_stretch_that_is_in_a_file_is_not_taken_again,
-          each_period_comes_from_the_manager_that_has_most_of_it,
-          a_manager_that_was_away_gets_each_stretch_once, a_stretch_that_is_not_whole_stays_a_gap,
-          many_groups_come_in_pages_of_whole_periods,
-          advice_goes_by_the_peak_and_ends_when_it_is_followed,
-          no_advice_on_what_is_deleted_or_hardly_measured,
-          the_advice_for_fargate_is_one_of_its_sizes, a_name_in_csv_stays_text)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -127,7 +127,7 @@ static int load_fails(void)
     return r;
 }
 
-START_TEST(what_was_made_at_first_serves_until_it_is_renewed_and_is_then_gone)
+TEST(what_was_made_at_first_serves_until_it_is_renewed_and_is_then_gone)
 {
     put_first();
     loads(&first);
@@ -138,9 +138,8 @@ START_TEST(what_was_made_at_first_serves_until_it_is_renewed_and_is_then_gone)
     renew(&first);
     loads(&first);
 }
-END_TEST
 
-START_TEST(it_is_its_owners_alone)
+TEST(it_is_its_owners_alone)
 {
     char *path = path_of("current.pem");
     struct stat found;
@@ -151,9 +150,8 @@ START_TEST(it_is_its_owners_alone)
     ck_assert_uint_eq(found.st_mode & 0777, 0600);
     free(path);
 }
-END_TEST
 
-START_TEST(a_crash_at_any_moment_leaves_the_old_or_the_new)
+TEST(a_crash_at_any_moment_leaves_the_old_or_the_new)
 {
     put_first();
     put(".draft", bytes_of(&second.key)); /* Before the rename: */
@@ -165,9 +163,8 @@ START_TEST(a_crash_at_any_moment_leaves_the_old_or_the_new)
     put(".draft", bytes_of(&first.key));
     loads(&second);
 }
-END_TEST
 
-START_TEST(a_file_with_half_of_it_is_damaged_and_not_passed_over)
+TEST(a_file_with_half_of_it_is_damaged_and_not_passed_over)
 {
     put_first();
     put("current.pem", bytes_of(&second.key));
@@ -175,9 +172,8 @@ START_TEST(a_file_with_half_of_it_is_damaged_and_not_passed_over)
     put("current.pem", (struct bytes){"", 0});
     ck_assert_int_eq(load_fails(), -EUCLEAN);
 }
-END_TEST
 
-START_TEST(who_begins_anew_has_nothing_of_before)
+TEST(who_begins_anew_has_nothing_of_before)
 {
     struct credentials credentials = {0};
     struct buffer request = {0};
@@ -191,9 +187,8 @@ START_TEST(who_begins_anew_has_nothing_of_before)
     buffer_fini(&request);
     credentials_fini(&credentials);
 }
-END_TEST
 
-START_TEST(what_cannot_be_stored_changes_nothing)
+TEST(what_cannot_be_stored_changes_nothing)
 {
     struct credentials credentials = taken(&second);
     char *draft = path_of(".draft");
@@ -205,7 +200,6 @@ START_TEST(what_cannot_be_stored_changes_nothing)
     credentials_fini(&credentials);
     free(draft);
 }
-END_TEST
 
 static bool is_sealed(const char *name)
 {
@@ -220,7 +214,7 @@ static bool is_sealed(const char *name)
     return memcmp(begin, "-----BEGIN", sizeof begin) != 0;
 }
 
-START_TEST(private_keys_are_enciphered_and_plain_again)
+TEST(private_keys_are_enciphered_and_plain_again)
 {
     scope(keyring_free) struct keyring *keys = keyring_new();
     struct credentials credentials = {.keys = keys};
@@ -238,19 +232,5 @@ START_TEST(private_keys_are_enciphered_and_plain_again)
     ck_assert_int_eq(credentials_encipher(dir, keys, NULL), 0);
     loads(&first);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("credentials");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_made_at_first_serves_until_it_is_renewed_and_is_then_gone);
-    tcase_add_test(tc, it_is_its_owners_alone);
-    tcase_add_test(tc, a_crash_at_any_moment_leaves_the_old_or_the_new);
-    tcase_add_test(tc, a_file_with_half_of_it_is_damaged_and_not_passed_over);
-    tcase_add_test(tc, who_begins_anew_has_nothing_of_before);
-    tcase_add_test(tc, what_cannot_be_stored_changes_nothing);
-    tcase_add_test(tc, private_keys_are_enciphered_and_plain_again);
-    return run_cases("credentials", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

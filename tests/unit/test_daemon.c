@@ -59,7 +59,7 @@ static size_t place_standalone(uint32_t cpu, size_t count)
     return placed;
 }
 
-START_TEST(each_worker_has_one)
+TEST(each_worker_has_one)
 {
     ck_assert_one_each(agent, 0);
     ck_assert(agent->steady);
@@ -68,9 +68,8 @@ START_TEST(each_worker_has_one)
     ck_assert_uint_eq(world_said(&world, "steady state"), 1);
     ck_assert_uint_eq(world_turn(&world), 0);
 }
-END_TEST
 
-START_TEST(a_worker_that_comes_gets_one_at_once)
+TEST(a_worker_that_comes_gets_one_at_once)
 {
     uint64_t seq = world_add_worker(&world, "a", 4096, 4096);
 
@@ -80,9 +79,8 @@ START_TEST(a_worker_that_comes_gets_one_at_once)
     ck_assert_one_each(agent, 0);
     ck_assert_uint_eq(agent->desired, 7);
 }
-END_TEST
 
-START_TEST(a_task_that_ends_is_replaced_where_it_was)
+TEST(a_task_that_ends_is_replaced_where_it_was)
 {
     world_set_phase(&world, &world.tasks[2], VIEW_TASK_STOPPING);
     world_turn(&world); /* Not a second one beside it. */
@@ -91,9 +89,8 @@ START_TEST(a_task_that_ends_is_replaced_where_it_was)
     ck_assert_one_each(agent, 0);
     ck_assert_uint_eq(world.started, 7);
 }
-END_TEST
 
-START_TEST(a_lost_worker_is_not_counted_and_gets_its_own_when_it_returns)
+TEST(a_lost_worker_is_not_counted_and_gets_its_own_when_it_returns)
 {
     world_lose(&world, 4);
     world_settle(&world);
@@ -105,10 +102,9 @@ START_TEST(a_lost_worker_is_not_counted_and_gets_its_own_when_it_returns)
     ck_assert_one_each(agent, 0);
     ck_assert_uint_eq(agent->desired, 6);
 }
-END_TEST
 
 /* 4,096 cpu a worker; the daemon takes 1,000. */
-START_TEST(others_do_not_take_the_room_of_one_that_is_missing)
+TEST(others_do_not_take_the_room_of_one_that_is_missing)
 {
     world_set_phase(&world, &world.tasks[0], VIEW_TASK_STOPPED);
     ck_assert_uint_eq(place_standalone(3097, 6), 0);
@@ -116,9 +112,8 @@ START_TEST(others_do_not_take_the_room_of_one_that_is_missing)
     world_settle(&world);
     ck_assert_one_each(agent, 0);
 }
-END_TEST
 
-START_TEST(room_is_held_as_soon_as_the_daemon_is_asked_for)
+TEST(room_is_held_as_soon_as_the_daemon_is_asked_for)
 {
     struct world_service *second = add_daemon(2000);
     struct world_service *third = add_daemon(1000);
@@ -130,9 +125,8 @@ START_TEST(room_is_held_as_soon_as_the_daemon_is_asked_for)
     ck_assert_one_each(third, 0);
     ck_assert_uint_eq(place_standalone(96, 6), 6);
 }
-END_TEST
 
-START_TEST(a_worker_without_room_is_said_and_gets_its_own_when_there_is)
+TEST(a_worker_without_room_is_said_and_gets_its_own_when_there_is)
 {
     struct world_service *web = world_add_service(&world, 6, 3000, 100);
     struct world_service *late;
@@ -152,9 +146,8 @@ START_TEST(a_worker_without_room_is_said_and_gets_its_own_when_there_is)
     ck_assert_uint_eq(world_running(&world, web), 5);
     ck_assert_uint_eq(world_running(&world, late), 1);
 }
-END_TEST
 
-START_TEST(it_is_the_last_to_leave_a_draining_worker)
+TEST(it_is_the_last_to_leave_a_draining_worker)
 {
     struct world_service *web = world_add_service(&world, 6, 100, 100);
 
@@ -171,7 +164,6 @@ START_TEST(it_is_the_last_to_leave_a_draining_worker)
     world_settle(&world);
     ck_assert_one_each(agent, 0);
 }
-END_TEST
 
 /* Sees that never fewer serve than may, and no worker has two. Returns how many turns it took. */
 static int roll(uint32_t least)
@@ -191,7 +183,7 @@ static int roll(uint32_t least)
     return core_loop;
 }
 
-START_TEST(it_is_where_its_constraints_allow)
+TEST(it_is_where_its_constraints_allow)
 {
     world_primary(agent)->member = "attribute:ecs.availability-zone != b";
     world_put_service(&world, agent);
@@ -201,24 +193,21 @@ START_TEST(it_is_where_its_constraints_allow)
     ck_assert(agent->steady);
     ck_assert_uint_eq(place_standalone(4096, 6), 2); /* No room is held where it may not be. */
 }
-END_TEST
 
-START_TEST(a_new_revision_replaces_them_at_once_where_all_may_be_missing)
+TEST(a_new_revision_replaces_them_at_once_where_all_may_be_missing)
 {
     world_add_revision(&world, agent, 1000, 100);
     ck_assert_int_le(roll(0), 5);
 }
-END_TEST
 
-START_TEST(a_new_revision_replaces_as_many_at_a_time_as_may_be_missing)
+TEST(a_new_revision_replaces_as_many_at_a_time_as_may_be_missing)
 {
     agent->minimum = 80; /* Five of six. */
     world_add_revision(&world, agent, 1000, 100);
     ck_assert_int_ge(roll(5), 12);
 }
-END_TEST
 
-START_TEST(one_that_is_to_be_replaced_is)
+TEST(one_that_is_to_be_replaced_is)
 {
     world.tasks[2].leaving = true;
     world_put_task(&world, &world.tasks[2]);
@@ -226,9 +215,8 @@ START_TEST(one_that_is_to_be_replaced_is)
     ck_assert_int_eq(world.tasks[2].phase, VIEW_TASK_STOPPED);
     ck_assert_one_each(agent, 0);
 }
-END_TEST
 
-START_TEST(a_protected_task_is_replaced_when_that_is_over)
+TEST(a_protected_task_is_replaced_when_that_is_over)
 {
     uint64_t until_ms = world.now_ms + 60000;
 
@@ -244,9 +232,8 @@ START_TEST(a_protected_task_is_replaced_when_that_is_over)
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, agent, 2, VIEW_TASK_RUNNING), 6);
 }
-END_TEST
 
-START_TEST(a_percentage_that_allows_nothing_is_said)
+TEST(a_percentage_that_allows_nothing_is_said)
 {
     agent->minimum = 90;
     world_add_revision(&world, agent, 1000, 100);
@@ -254,9 +241,8 @@ START_TEST(a_percentage_that_allows_nothing_is_said)
     ck_assert_uint_eq(world_count(&world, agent, 1, VIEW_TASK_RUNNING), 6);
     ck_assert_uint_eq(world_said(&world, "unable to stop or start tasks during a deployment"), 1);
 }
-END_TEST
 
-START_TEST(it_backs_off_after_failed_starts)
+TEST(it_backs_off_after_failed_starts)
 {
     world_set_phase(&world, &world.tasks[0], VIEW_TASK_STOPPED);
     world_primary(agent)->start_after_ms = world.now_ms + 60000;
@@ -268,9 +254,8 @@ START_TEST(it_backs_off_after_failed_starts)
     world_settle(&world);
     ck_assert_one_each(agent, 0);
 }
-END_TEST
 
-START_TEST(a_deleted_one_leaves_no_task_and_no_room_held)
+TEST(a_deleted_one_leaves_no_task_and_no_room_held)
 {
     agent->status = VIEW_SERVICE_DRAINING;
     world_put_service(&world, agent);
@@ -279,7 +264,6 @@ START_TEST(a_deleted_one_leaves_no_task_and_no_room_held)
     ck_assert_int_eq(agent->status, VIEW_SERVICE_INACTIVE);
     ck_assert_uint_eq(place_standalone(4096, 6), 6);
 }
-END_TEST
 
 /* ---- whatever happens */
 
@@ -321,7 +305,7 @@ static void disturb(struct world_service *web)
 }
 
 /* Each worker that is there, and has room, has its own task. */
-START_TEST(each_worker_has_one_whatever_happens)
+TEST(each_worker_has_one_whatever_happens, .rows = 100)
 {
     struct world_service *web = world_add_service(&world, 12, 700, 100);
 
@@ -357,29 +341,5 @@ START_TEST(each_worker_has_one_whatever_happens)
     world_settle(&world);
     ck_assert_uint_eq(place_standalone(4096, 6), 6); /* No room is left held. */
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("daemon");
-
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, each_worker_has_one);
-    tcase_add_test(tcase, a_worker_that_comes_gets_one_at_once);
-    tcase_add_test(tcase, a_task_that_ends_is_replaced_where_it_was);
-    tcase_add_test(tcase, a_lost_worker_is_not_counted_and_gets_its_own_when_it_returns);
-    tcase_add_test(tcase, others_do_not_take_the_room_of_one_that_is_missing);
-    tcase_add_test(tcase, room_is_held_as_soon_as_the_daemon_is_asked_for);
-    tcase_add_test(tcase, a_worker_without_room_is_said_and_gets_its_own_when_there_is);
-    tcase_add_test(tcase, it_is_the_last_to_leave_a_draining_worker);
-    tcase_add_test(tcase, it_is_where_its_constraints_allow);
-    tcase_add_test(tcase, a_new_revision_replaces_them_at_once_where_all_may_be_missing);
-    tcase_add_test(tcase, a_new_revision_replaces_as_many_at_a_time_as_may_be_missing);
-    tcase_add_test(tcase, a_protected_task_is_replaced_when_that_is_over);
-    tcase_add_test(tcase, one_that_is_to_be_replaced_is);
-    tcase_add_test(tcase, a_percentage_that_allows_nothing_is_said);
-    tcase_add_test(tcase, it_backs_off_after_failed_starts);
-    tcase_add_test(tcase, a_deleted_one_leaves_no_task_and_no_room_held);
-    tcase_add_loop_test(tcase, each_worker_has_one_whatever_happens, 0, 100);
-    return run_cases("daemon", tcase);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -118,7 +118,7 @@ static const struct {
       DELETE(3, 1, 8, 9), RECEIVE(1, 1, 10, 11), DELETE(1, 1, 12, 13)}},
 };
 
-START_TEST(a_history_gets_its_verdict)
+TEST(a_history_gets_its_verdict, .rows = ROWS(histories))
 {
     enum delivery_verdict verdict;
     size_t count = 0, index = 0;
@@ -128,13 +128,4 @@ START_TEST(a_history_gets_its_verdict)
     verdict = delivery_check(histories[_i].ops, count, &index);
     ck_assert_msg(verdict == histories[_i].verdict && index == histories[_i].index, "%s: %s at %zu",
                   histories[_i].what, delivery_verdict_name(verdict), index);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *verdicts = tcase_create("verdicts");
-
-    tcase_add_loop_test(verdicts, a_history_gets_its_verdict, 0, ROWS(histories));
-    return run_cases("delivery_history", verdicts);
 }

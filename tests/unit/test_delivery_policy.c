@@ -33,7 +33,7 @@ static const struct {
      "0 0 1 1 5 9 9"},
 };
 
-START_TEST(a_policy_says_when_is_tried_again)
+TEST(a_policy_says_when_is_tried_again, .rows = ROWS(kept))
 {
     struct delivery_policy policy = delivery_policy_http;
     scope(text_free) char *why = delivery_policy_read(kept[_i].policy, false, &policy);
@@ -42,9 +42,8 @@ START_TEST(a_policy_says_when_is_tried_again)
     ck_assert_msg(!why, "%s: %s", kept[_i].policy, why);
     ck_assert_str_eq(found, kept[_i].delays);
 }
-END_TEST
 
-START_TEST(mail_is_tried_for_six_hours)
+TEST(mail_is_tried_for_six_hours)
 {
     uint64_t ms, whole_ms = 0;
     unsigned tries = 0;
@@ -55,9 +54,8 @@ START_TEST(mail_is_tried_for_six_hours)
     ck_assert_uint_ge(whole_ms, UINT64_C(6) * 3600 * 1000);
     ck_assert_uint_lt(whole_ms, UINT64_C(8) * 3600 * 1000);
 }
-END_TEST
 
-START_TEST(a_topic_has_another_form_and_all_that_is_said_is_printed)
+TEST(a_topic_has_another_form_and_all_that_is_said_is_printed)
 {
     static const char text[] =
         "{\"http\":{\"defaultHealthyRetryPolicy\":{\"numRetries\":1},"
@@ -78,7 +76,6 @@ START_TEST(a_topic_has_another_form_and_all_that_is_said_is_printed)
     ck_assert_uint_eq(again.per_second, 3);
     ck_assert(again.is_final);
 }
-END_TEST
 
 static const struct {
     const char *policy, *piece;
@@ -93,23 +90,11 @@ static const struct {
     {"{\"requestPolicy\":{\"headerContentType\":\"a/b\\r\\nX: y\"}}", "headerContentType"},
 };
 
-START_TEST(a_policy_that_makes_no_sense_is_refused)
+TEST(a_policy_that_makes_no_sense_is_refused, .rows = ROWS(refused))
 {
     struct delivery_policy policy = delivery_policy_http;
     scope(text_free) char *why = delivery_policy_read(refused[_i].policy, false, &policy);
 
     ck_assert_msg(why && strstr(why, refused[_i].piece), "%s: %s", refused[_i].policy,
                   why ? why : "taken");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("policy");
-
-    tcase_add_loop_test(tc, a_policy_says_when_is_tried_again, 0, ROWS(kept));
-    tcase_add_test(tc, mail_is_tried_for_six_hours);
-    tcase_add_test(tc, a_topic_has_another_form_and_all_that_is_said_is_printed);
-    tcase_add_loop_test(tc, a_policy_that_makes_no_sense_is_refused, 0, ROWS(refused));
-    return run_cases("delivery_policy", tc);
 }

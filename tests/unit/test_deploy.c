@@ -104,7 +104,7 @@ static const struct {
      {.stop_old_running = 2}},
 };
 
-START_TEST(each_case_is_decided_as_ecs_would)
+TEST(each_case_is_decided_as_ecs_would, .rows = ROWS(cases))
 {
     struct deploy_next next;
 
@@ -120,7 +120,6 @@ START_TEST(each_case_is_decided_as_ecs_would)
     ck_assert_msg(next.complete == cases[_i].next.complete, "%s: complete", cases[_i].why);
     ck_assert_msg(next.steady == cases[_i].next.steady, "%s: steady", cases[_i].why);
 }
-END_TEST
 
 static struct deploy_count any_count(struct rng *rng)
 {
@@ -132,7 +131,7 @@ static struct deploy_count any_count(struct rng *rng)
 
 /* The promises, for any numbers: starts stay under the upper bound, and stopping old tasks never
  * takes RUNNING ones below the lower bound, even if every surplus task stopped was RUNNING. */
-START_TEST(no_numbers_break_the_bounds)
+TEST(no_numbers_break_the_bounds)
 {
     struct rng rng;
 
@@ -163,15 +162,4 @@ START_TEST(no_numbers_break_the_bounds)
             ck_assert_uint_ge(left * 100, now.desired_count * now.minimum_percent);
         ck_assert(!next.steady || total == now.desired_count);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("deploy");
-
-    tcase_add_loop_test(tc, each_case_is_decided_as_ecs_would, 0,
-                        (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, no_numbers_break_the_bounds);
-    return run_cases("deploy", tc);
 }

@@ -43,7 +43,7 @@ static void must_be_private(const char *rest)
     ck_assert_uint_eq(stat_made.st_mode, S_IFDIR | 0700);
 }
 
-START_TEST(all_that_is_missing_is_made)
+TEST(all_that_is_missing_is_made)
 {
     ck_assert_int_eq(directory_make(in_home("/a/b/c")), 0);
     must_be_private("/a");
@@ -51,16 +51,14 @@ START_TEST(all_that_is_missing_is_made)
     must_be_private("/a/b/c");
     ck_assert_int_eq(directory_make(in_home("/a/b/c")), 0);
 }
-END_TEST
 
-START_TEST(slashes_do_not_count)
+TEST(slashes_do_not_count)
 {
     ck_assert_int_eq(directory_make(in_home("//a///b//c//")), 0);
     must_be_private("/a/b/c");
 }
-END_TEST
 
-START_TEST(a_path_may_be_relative)
+TEST(a_path_may_be_relative)
 {
     int before = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -71,9 +69,8 @@ START_TEST(a_path_may_be_relative)
     close(before);
     must_be_private("/a/b");
 }
-END_TEST
 
-START_TEST(what_stands_in_the_way_is_told)
+TEST(what_stands_in_the_way_is_told)
 {
     int fd = open(in_home("/file"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
@@ -82,16 +79,5 @@ START_TEST(what_stands_in_the_way_is_told)
     ck_assert_int_eq(directory_sync(in_home("/file")), -ENOTDIR);
     ck_assert_int_eq(directory_sync(in_home("/nowhere")), -ENOENT);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("directory");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, all_that_is_missing_is_made);
-    tcase_add_test(tc, slashes_do_not_count);
-    tcase_add_test(tc, a_path_may_be_relative);
-    tcase_add_test(tc, what_stands_in_the_way_is_told);
-    return run_cases("directory", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -23,7 +23,7 @@ static void write_at(off_t at, const char *bytes)
     close(fd);
 }
 
-START_TEST(it_opens_by_its_secret)
+TEST(it_opens_by_its_secret)
 {
     scope(disk_key_free) struct disk_key *made = NULL, *found = NULL;
     scope(buffer_fini) struct buffer sealed = {0}, opened = {0};
@@ -44,9 +44,8 @@ START_TEST(it_opens_by_its_secret)
     keyring_take_back(one);
     keyring_take_back(other);
 }
-END_TEST
 
-START_TEST(a_damaged_file_is_told)
+TEST(a_damaged_file_is_told)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
 
@@ -62,9 +61,8 @@ START_TEST(a_damaged_file_is_told)
     ck_assert_int_eq(disk_key_remove(scratch), 0);
     ck_assert_int_eq(disk_key_open(scratch, right, &key), DISK_KEY_ABSENT);
 }
-END_TEST
 
-START_TEST(a_changed_key_opens_what_the_former_sealed)
+TEST(a_changed_key_opens_what_the_former_sealed)
 {
     scope(disk_key_free) struct disk_key *former = NULL, *key = NULL;
     scope(buffer_fini) struct buffer sealed = {0}, opened = {0};
@@ -93,7 +91,6 @@ START_TEST(a_changed_key_opens_what_the_former_sealed)
         sealer_unseal_to(sealer, text, (struct bytes){sealed.base, sealed.len}, &opened), -ENOKEY);
     keyring_take_back(sealer);
 }
-END_TEST
 
 /* Seal the text by the key's newest one. */
 static void seal(const struct disk_key *key, struct buffer *out)
@@ -121,7 +118,7 @@ static int unseal_by(struct bytes secret, const struct buffer *sealed)
 }
 
 /* Even a copy of the file, from before, does not open what is written afterwards. */
-START_TEST(it_is_changed_while_it_is_used)
+TEST(it_is_changed_while_it_is_used)
 {
     scope(disk_key_free) struct disk_key *key = NULL;
     scope(buffer_fini) struct buffer before = {0}, after = {0};
@@ -138,10 +135,9 @@ START_TEST(it_is_changed_while_it_is_used)
     ck_assert_int_eq(unseal_by(right, &before), 0);
     ck_assert_int_eq(unseal_by(right, &after), -ENOKEY);
 }
-END_TEST
 
 /* A start that was to change it was cut short, and the next one is to change it again. */
-START_TEST(no_former_key_is_lost)
+TEST(no_former_key_is_lost)
 {
     scope(disk_key_free) struct disk_key *first = NULL, *second = NULL, *third = NULL;
     scope(buffer_fini) struct buffer sealed = {0};
@@ -152,9 +148,8 @@ START_TEST(no_former_key_is_lost)
     ck_assert_int_eq(disk_key_make(scratch, right, second, &third), 0);
     ck_assert_int_eq(unseal_by(right, &sealed), 0);
 }
-END_TEST
 
-START_TEST(it_is_changed_so_often_and_no_more)
+TEST(it_is_changed_so_often_and_no_more)
 {
     scope(disk_key_free) struct disk_key *key = NULL, *next = NULL, *more = NULL;
     int r = disk_key_make(scratch, right, NULL, &key);
@@ -173,18 +168,5 @@ START_TEST(it_is_changed_so_often_and_no_more)
     ck_assert_int_eq(disk_key_change(scratch, right, next), 0);
     ck_assert_int_eq(disk_key_change(scratch, wrong, next), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("disk_key");
-
-    tcase_add_checked_fixture(tc, scratch_make, scratch_remove);
-    tcase_add_test(tc, it_opens_by_its_secret);
-    tcase_add_test(tc, a_damaged_file_is_told);
-    tcase_add_test(tc, a_changed_key_opens_what_the_former_sealed);
-    tcase_add_test(tc, it_is_changed_while_it_is_used);
-    tcase_add_test(tc, no_former_key_is_lost);
-    tcase_add_test(tc, it_is_changed_so_often_and_no_more);
-    return run_cases("disk_key", tc);
-}
+SUITE(.set_up = scratch_make, .tear_down = scratch_remove);

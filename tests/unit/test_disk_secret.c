@@ -26,7 +26,7 @@ static const struct row {
     {"head -c 5000 /dev/zero", NULL, "a key has at most 4096 bytes"},
 };
 
-START_TEST(a_command_prints_it)
+TEST(a_command_prints_it, .rows = ROWS(rows))
 {
     const struct row *row = &rows[_i];
     scope(disk_secret_fini) struct buffer secret = {0};
@@ -40,9 +40,8 @@ START_TEST(a_command_prints_it)
     if (row->secret)
         ck_assert_str_eq(buffer_text(&secret), row->secret);
 }
-END_TEST
 
-START_TEST(a_file_holds_it)
+TEST(a_file_holds_it)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     FILE *file = fopen(scratch_path("key"), "w");
@@ -56,9 +55,8 @@ START_TEST(a_file_holds_it)
     ck_assert_ptr_nonnull(strstr(problem, "/none: No such file or directory"));
     free(problem);
 }
-END_TEST
 
-START_TEST(a_command_is_given_up)
+TEST(a_command_is_given_up)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     scope(text_free) char *problem = NULL;
@@ -70,15 +68,5 @@ START_TEST(a_command_is_given_up)
     ck_assert_str_eq(problem, "exec sleep 1000: Operation canceled");
     close(ends[0]);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("disk_secret");
-
-    tcase_add_checked_fixture(tc, scratch_make, scratch_remove);
-    tcase_add_loop_test(tc, a_command_prints_it, 0, ROWS(rows));
-    tcase_add_test(tc, a_file_holds_it);
-    tcase_add_test(tc, a_command_is_given_up);
-    return run_cases("disk_secret", tc);
-}
+SUITE(.set_up = scratch_make, .tear_down = scratch_remove);

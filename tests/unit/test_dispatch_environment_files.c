@@ -59,7 +59,7 @@ static Sts__Session *session_of(const Worker__Secret *file)
     return session;
 }
 
-START_TEST(files_are_fetched_as_the_execution_role_once_that_is_made)
+TEST(files_are_fetched_as_the_execution_role_once_that_is_made)
 {
     State__Identity role = STATE__IDENTITY__INIT;
     Worker__PullResponse *before = add("arn:aws:s3:::b/a b.env"), *after;
@@ -84,16 +84,13 @@ START_TEST(files_are_fetched_as_the_execution_role_once_that_is_made)
     worker__pull_response__free_unpacked(before, NULL);
     worker__pull_response__free_unpacked(after, NULL);
 }
-END_TEST
 
-START_TEST(what_is_no_object_has_no_link)
+TEST(what_is_no_object_has_no_link)
 {
     Worker__PullResponse *response = add("arn:aws:sqs:::b/a.env");
 
     ck_assert_uint_eq(response->n_secrets, 0);
     worker__pull_response__free_unpacked(response, NULL);
 }
-END_TEST
 
-RUN_TESTS("dispatch_environment_files", files_are_fetched_as_the_execution_role_once_that_is_made,
-          what_is_no_object_has_no_link)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -67,7 +67,7 @@ static const struct {
     {"busybox", NULL},
 };
 
-START_TEST(images_of_this_cluster_come_with_a_login)
+TEST(images_of_this_cluster_come_with_a_login)
 {
     make_repository("team/web");
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -79,7 +79,6 @@ START_TEST(images_of_this_cluster_come_with_a_login)
         worker__pull_response__free_unpacked(response, NULL);
     }
 }
-END_TEST
 
 /* What the login for an image says. Gives. */
 static Sts__Session *login_as(const char *role)
@@ -95,7 +94,7 @@ static Sts__Session *login_as(const char *role)
     return session;
 }
 
-START_TEST(they_are_pulled_as_the_execution_role_once_that_is_made)
+TEST(they_are_pulled_as_the_execution_role_once_that_is_made)
 {
     State__Identity role = STATE__IDENTITY__INIT;
     scope(session_free) Sts__Session *before = login_as(ROLE), *after = NULL;
@@ -111,7 +110,5 @@ START_TEST(they_are_pulled_as_the_execution_role_once_that_is_made)
     ck_assert_str_eq(after->role, "pulls");
     ck_assert_str_eq(after->id, "AROAEXAMPLE");
 }
-END_TEST
 
-RUN_TESTS("dispatch_logins", images_of_this_cluster_come_with_a_login,
-          they_are_pulled_as_the_execution_role_once_that_is_made)
+SUITE(.set_up = world_open, .tear_down = world_close);

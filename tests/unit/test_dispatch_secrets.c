@@ -126,7 +126,7 @@ static Worker__PullResponse *add(const char *value_from, const char *registry)
     return add_as(NULL, value_from, registry);
 }
 
-START_TEST(a_value_or_what_is_wrong_is_told)
+TEST(a_value_or_what_is_wrong_is_told)
 {
     put("db", TOKEN "1", "{\"user\":\"u1\"}", true);
     put("db", TOKEN "2", "{\"user\":\"u2\"}", false);
@@ -147,9 +147,8 @@ START_TEST(a_value_or_what_is_wrong_is_told)
         worker__pull_response__free_unpacked(response, NULL);
     }
 }
-END_TEST
 
-START_TEST(a_registry_s_login_is_a_secret_too)
+TEST(a_registry_s_login_is_a_secret_too)
 {
     Worker__PullResponse *response;
 
@@ -160,7 +159,6 @@ START_TEST(a_registry_s_login_is_a_secret_too)
     ck_assert_str_eq(response->secrets[1]->value, "y");
     worker__pull_response__free_unpacked(response, NULL);
 }
-END_TEST
 
 #define ROLE(name) "arn:aws:iam::000000000000:role/" name
 
@@ -183,7 +181,7 @@ static void put_role(void)
     ck_assert_int_eq(table_put_identity(w.txn, &role), 0);
 }
 
-START_TEST(an_execution_role_has_to_allow_it)
+TEST(an_execution_role_has_to_allow_it)
 {
     static const struct {
         const char *role, *value_from, *value, *refused; /* The action that is missing. */
@@ -210,7 +208,5 @@ START_TEST(an_execution_role_has_to_allow_it)
         worker__pull_response__free_unpacked(response, NULL);
     }
 }
-END_TEST
 
-RUN_TESTS("dispatch_secrets", a_value_or_what_is_wrong_is_told, a_registry_s_login_is_a_secret_too,
-          an_execution_role_has_to_allow_it)
+SUITE(.set_up = world_open, .tear_down = world_close);

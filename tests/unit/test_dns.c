@@ -125,7 +125,7 @@ static void expect(const char *name, ldns_rr_type type, ldns_pkt_rcode rcode, si
     ldns_pkt_free(answer);
 }
 
-START_TEST(names_that_are_there_and_others)
+TEST(names_that_are_there_and_others)
 {
     add_instance(1);
     add_instance(2);
@@ -141,9 +141,8 @@ START_TEST(names_that_are_there_and_others)
     expect("example.com", LDNS_RR_TYPE_A, LDNS_RCODE_REFUSED, 0);
     expect(".", LDNS_RR_TYPE_A, LDNS_RCODE_REFUSED, 0);
 }
-END_TEST
 
-START_TEST(a_newer_edns_is_told_which_there_is)
+TEST(a_newer_edns_is_told_which_there_is)
 {
     ldns_pkt *question = NULL, *answer = NULL;
     scope(buffer_fini) struct buffer out = {0};
@@ -165,9 +164,8 @@ START_TEST(a_newer_edns_is_told_which_there_is)
     ldns_pkt_free(answer);
     free(wire);
 }
-END_TEST
 
-START_TEST(a_name_below_which_there_are_others_is_there)
+TEST(a_name_below_which_there_are_others_is_there)
 {
     map_in(
         "\"Name\":\"_http._tcp.db\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"SRV\",\"TTL\":9}]}");
@@ -177,9 +175,8 @@ START_TEST(a_name_below_which_there_are_others_is_there)
     expect("b.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0);
     expect("b.db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
 }
-END_TEST
 
-START_TEST(an_instance_may_have_dots_in_its_id)
+TEST(an_instance_may_have_dots_in_its_id)
 {
     map_in("\"Name\":\"db\",\"DnsConfig\":{\"DnsRecords\":[{\"Type\":\"SRV\",\"TTL\":9}]}");
     register_instance("10.0.0.5",
@@ -187,9 +184,8 @@ START_TEST(an_instance_may_have_dots_in_its_id)
     expect("10.0.0.5.db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 1);
     expect("0.0.5.db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
 }
-END_TEST
 
-START_TEST(one_of_several_is_one_that_has_such_a_record)
+TEST(one_of_several_is_one_that_has_such_a_record)
 {
     map_in("\"Name\":\"db\",\"DnsConfig\":{\"RoutingPolicy\":\"WEIGHTED\","
            "\"DnsRecords\":[{\"Type\":\"A\",\"TTL\":9}]}");
@@ -199,9 +195,8 @@ START_TEST(one_of_several_is_one_that_has_such_a_record)
     for (int i = 0; i < 30; i++)
         expect("db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 1);
 }
-END_TEST
 
-START_TEST(an_srv_record_leads_to_an_address_in_the_same_answer)
+TEST(an_srv_record_leads_to_an_address_in_the_same_answer)
 {
     ldns_pkt *answer;
     char *srv, *address;
@@ -216,9 +211,8 @@ START_TEST(an_srv_record_leads_to_an_address_in_the_same_answer)
     free(address);
     ldns_pkt_free(answer);
 }
-END_TEST
 
-START_TEST(what_does_not_fit_is_left_out_and_said)
+TEST(what_does_not_fit_is_left_out_and_said)
 {
     ldns_pkt *answer;
 
@@ -233,9 +227,8 @@ START_TEST(what_does_not_fit_is_left_out_and_said)
     ck_assert_uint_eq(ldns_pkt_ancount(answer), 60);
     ldns_pkt_free(answer);
 }
-END_TEST
 
-START_TEST(tasks_that_run_are_found_and_others_not)
+TEST(tasks_that_run_are_found_and_others_not)
 {
     char ids[WORLD_WORKERS][33], arn[64];
 
@@ -256,7 +249,6 @@ START_TEST(tasks_that_run_are_found_and_others_not)
     json_decref(ecs_ok("StopTask", "{\"task\":\"%s\"}", ids[0]));
     expect("web.internal", LDNS_RR_TYPE_SRV, LDNS_RCODE_NOERROR, 0);
 }
-END_TEST
 
 static struct buffer answer_to(const uint8_t *base, size_t len)
 {
@@ -266,7 +258,7 @@ static struct buffer answer_to(const uint8_t *base, size_t len)
     return out;
 }
 
-START_TEST(what_is_no_question_gets_an_error_or_nothing)
+TEST(what_is_no_question_gets_an_error_or_nothing)
 {
     static const uint8_t cut[] = {1, 2, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 9, 'a'};
     static const uint8_t reply[] = {1, 2, 0x81, 0, 0, 0, 0, 0, 0, 0, 0, 0};
@@ -288,7 +280,6 @@ START_TEST(what_is_no_question_gets_an_error_or_nothing)
     ck_assert_uint_eq(out.base[3] & 15, LDNS_RCODE_FORMERR);
     buffer_fini(&out);
 }
-END_TEST
 
 /* A socket of the kind that has reached the server, and waits 10 s for what it reads. */
 static int reach(const struct dns_server *server, int kind)
@@ -320,7 +311,7 @@ static struct dns_server *serve(void)
     return server;
 }
 
-START_TEST(a_server_answers_by_udp_and_tcp)
+TEST(a_server_answers_by_udp_and_tcp)
 {
     struct sockaddr_storage at = {0};
     uint8_t by_udp[DNS_UDP_BYTES], by_tcp[2 * DNS_UDP_BYTES];
@@ -353,9 +344,8 @@ START_TEST(a_server_answers_by_udp_and_tcp)
     close(udp);
     close(tcp);
 }
-END_TEST
 
-START_TEST(who_asks_much_is_answered_and_who_does_not_read_is_left)
+TEST(who_asks_much_is_answered_and_who_does_not_read_is_left)
 {
     enum { QUESTIONS = 3000, MOST = 4000 };
     struct dns_server *server = serve();
@@ -382,23 +372,5 @@ START_TEST(who_asks_much_is_answered_and_who_does_not_read_is_left)
     free(many);
     dns_server_close(server);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("dns");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, names_that_are_there_and_others);
-    tcase_add_test(tc, a_name_below_which_there_are_others_is_there);
-    tcase_add_test(tc, an_instance_may_have_dots_in_its_id);
-    tcase_add_test(tc, one_of_several_is_one_that_has_such_a_record);
-    tcase_add_test(tc, an_srv_record_leads_to_an_address_in_the_same_answer);
-    tcase_add_test(tc, what_does_not_fit_is_left_out_and_said);
-    tcase_add_test(tc, tasks_that_run_are_found_and_others_not);
-    tcase_add_test(tc, a_newer_edns_is_told_which_there_is);
-    tcase_add_test(tc, what_is_no_question_gets_an_error_or_nothing);
-    tcase_add_test(tc, a_server_answers_by_udp_and_tcp);
-    tcase_add_test(tc, who_asks_much_is_answered_and_who_does_not_read_is_left);
-    return run_cases("api", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

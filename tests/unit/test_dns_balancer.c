@@ -107,7 +107,7 @@ static void expect(const char *name, const char *addresses)
     free(found);
 }
 
-START_TEST(a_name_stands_for_the_nodes_that_live)
+TEST(a_name_stands_for_the_nodes_that_live)
 {
     put_balancer("internet-facing", "subnet-0a1b2c3d4e5f60718");
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 ");
@@ -119,16 +119,14 @@ START_TEST(a_name_stands_for_the_nodes_that_live)
     expect("elb.internal", NULL);
     expect("-.elb.internal", NULL);
 }
-END_TEST
 
-START_TEST(only_nodes_in_its_zones_have_it)
+TEST(only_nodes_in_its_zones_have_it)
 {
     put_balancer("internal", "subnet-a");
     expect("internal-my-web-" ID ".eu-1.elb.internal", "10.0.1.2 ");
 }
-END_TEST
 
-START_TEST(its_domain_is_known)
+TEST(its_domain_is_known)
 {
     ck_assert(dns_balancer_owns("elb.internal"));
     ck_assert(dns_balancer_owns("x.ELB.internal"));
@@ -136,15 +134,5 @@ START_TEST(its_domain_is_known)
     ck_assert(!dns_balancer_owns("internal"));
     ck_assert(!dns_balancer_owns(""));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("dns");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_name_stands_for_the_nodes_that_live);
-    tcase_add_test(tc, only_nodes_in_its_zones_have_it);
-    tcase_add_test(tc, its_domain_is_known);
-    return run_cases("dns_balancer", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -5,7 +5,7 @@
 #include "server/base/duration.h"
 #include "tests/unit/cases.h"
 
-START_TEST(a_number_and_a_unit_are_seconds_and_nothing_else_is)
+TEST(a_number_and_a_unit_are_seconds_and_nothing_else_is)
 {
     static const struct {
         const char *text;
@@ -35,9 +35,8 @@ START_TEST(a_number_and_a_unit_are_seconds_and_nothing_else_is)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         ck_assert_msg(duration_seconds(cases[i].text) == cases[i].seconds, "\"%s\"", cases[i].text);
 }
-END_TEST
 
-START_TEST(what_is_written_is_read_back_and_short)
+TEST(what_is_written_is_read_back_and_short)
 {
     static const char *const texts[] = {"1s", "90s", "7m", "25h", "90d"};
     char text[DURATION_TEXT];
@@ -46,14 +45,4 @@ START_TEST(what_is_written_is_read_back_and_short)
         ck_assert_str_eq(duration_text(duration_seconds(texts[i]), text), texts[i]);
     ck_assert_str_eq(duration_text(86400, text), "1d");
     ck_assert_str_eq(duration_text(0, text), "0s");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("duration");
-
-    tcase_add_test(tc, a_number_and_a_unit_are_seconds_and_nothing_else_is);
-    tcase_add_test(tc, what_is_written_is_read_back_and_short);
-    return run_cases("duration", tc);
 }

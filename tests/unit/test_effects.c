@@ -34,7 +34,7 @@ static void assert_reports(const char *problem)
     ck_assert_pstr_eq(request->n_outcomes ? request->outcomes[0]->problem : NULL, problem);
 }
 
-START_TEST(it_ends_by_the_first_time_to_live)
+TEST(it_ends_by_the_first_time_to_live)
 {
     effects_obey(effects, orders, 1, 5000);
     assert_reports("");
@@ -48,18 +48,16 @@ START_TEST(it_ends_by_the_first_time_to_live)
     ck_assert(!effects_are_running(effects));
     assert_reports(NULL);
 }
-END_TEST
 
-START_TEST(it_ends_when_its_order_is_gone)
+TEST(it_ends_when_its_order_is_gone)
 {
     effects_obey(effects, orders, 1, 0);
     effects_obey(effects, NULL, 0, 1);
     ck_assert(!effects_cut_power(effects));
     ck_assert(!effects_are_ordered(effects));
 }
-END_TEST
 
-START_TEST(what_was_given_up_has_failed_and_stays_over)
+TEST(what_was_given_up_has_failed_and_stays_over)
 {
     order.progress = IMPAIR__PROGRESS__BEGUN;
     effects_obey(effects, orders, 1, 0);
@@ -69,18 +67,16 @@ START_TEST(what_was_given_up_has_failed_and_stays_over)
     ck_assert(!effects_cut_power(effects));
     assert_reports("alone");
 }
-END_TEST
 
-START_TEST(an_order_that_comes_too_late_fails)
+TEST(an_order_that_comes_too_late_fails)
 {
     order.remaining_ms = 0;
     effects_obey(effects, orders, 1, 0);
     ck_assert(!effects_cut_power(effects));
     assert_reports("its time was up before it could begin");
 }
-END_TEST
 
-START_TEST(the_next_agent_does_not_kill_again)
+TEST(the_next_agent_does_not_kill_again)
 {
     Impair__KillProcess kill_process = IMPAIR__KILL_PROCESS__INIT;
 
@@ -91,9 +87,8 @@ START_TEST(the_next_agent_does_not_kill_again)
     ck_assert(!effects_are_running(effects));
     assert_reports(NULL);
 }
-END_TEST
 
-START_TEST(a_task_id_is_no_path)
+TEST(a_task_id_is_no_path)
 {
     Impair__CpuStress cpu_stress = IMPAIR__CPU_STRESS__INIT;
 
@@ -103,18 +98,5 @@ START_TEST(a_task_id_is_no_path)
     effects_obey(effects, orders, 1, 0);
     assert_reports("no process can be started for it: Invalid argument");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *all = tcase_create("all");
-
-    tcase_add_checked_fixture(all, set_up, tear_down);
-    tcase_add_test(all, it_ends_by_the_first_time_to_live);
-    tcase_add_test(all, it_ends_when_its_order_is_gone);
-    tcase_add_test(all, what_was_given_up_has_failed_and_stays_over);
-    tcase_add_test(all, an_order_that_comes_too_late_fails);
-    tcase_add_test(all, the_next_agent_does_not_kill_again);
-    tcase_add_test(all, a_task_id_is_no_path);
-    return run_cases("effects", all);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

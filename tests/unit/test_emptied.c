@@ -19,7 +19,7 @@ static const struct {
     {"{\"placementConstraints\":[{\"type\":\"distinctInstance\"}]}", 1, 0, false},
 };
 
-START_TEST(an_empty_list_arrives)
+TEST(an_empty_list_arrives, .rows = ROWS(cases))
 {
     scope(problem_free) Command__Problem *problem = NULL;
     ProtobufCMessage *message = NULL;
@@ -43,13 +43,4 @@ START_TEST(an_empty_list_arrives)
                          cases[_i].emptied);
     ecs__update_service_request__free_unpacked(received, NULL);
     ecs__update_service_request__free_unpacked(request, NULL);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("emptied");
-
-    tcase_add_loop_test(tc, an_empty_list_arrives, 0, (int)(sizeof cases / sizeof *cases));
-    return run_cases("emptied", tc);
 }

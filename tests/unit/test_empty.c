@@ -24,7 +24,7 @@ static void empty_by(uint64_t worker_seq, enum view_emptying why, uint64_t at_ms
     world_put_worker(&world, worker_seq);
 }
 
-START_TEST(all_of_it_stops_at_once_and_is_replaced_in_the_next_turn)
+TEST(all_of_it_stops_at_once_and_is_replaced_in_the_next_turn)
 {
     struct world_service *service = world_add_service(&world, 12, 100, 100);
 
@@ -38,9 +38,8 @@ START_TEST(all_of_it_stops_at_once_and_is_replaced_in_the_next_turn)
     world_settle(&world);
     ck_assert_str_eq(world_zones(&world, service), "0 6 6");
 }
-END_TEST
 
-START_TEST(a_deadline_is_waited_for_and_stops_what_stood_alone)
+TEST(a_deadline_is_waited_for_and_stops_what_stood_alone)
 {
     uint64_t at_ms = world.now_ms + 600000;
 
@@ -57,9 +56,8 @@ START_TEST(a_deadline_is_waited_for_and_stops_what_stood_alone)
     ck_assert_uint_eq(world_turn(&world), 0);
     ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER);
 }
-END_TEST
 
-START_TEST(what_is_being_stopped_is_not_stopped_again)
+TEST(what_is_being_stopped_is_not_stopped_again)
 {
     scope(plan_fini) struct plan first = {0}, second = {0};
 
@@ -73,15 +71,5 @@ START_TEST(what_is_being_stopped_is_not_stopped_again)
     ck_assert_uint_eq(second.count, 0);
     view_release(world.view, first.items[0].token, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("emptying");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, all_of_it_stops_at_once_and_is_replaced_in_the_next_turn);
-    tcase_add_test(tc, a_deadline_is_waited_for_and_stops_what_stood_alone);
-    tcase_add_test(tc, what_is_being_stopped_is_not_stopped_again);
-    return run_cases("empty", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -69,7 +69,7 @@ static const struct {
     {1, "3"}, /* What has just ended is what somebody will ask for. */
 };
 
-START_TEST(the_oldest_go_until_the_rest_fits)
+TEST(the_oldest_go_until_the_rest_fits, .rows = ROWS(bounds))
 {
     static const time_t seconds[] = {200, 100, 300, 400};
 
@@ -80,9 +80,8 @@ START_TEST(the_oldest_go_until_the_rest_fits)
         ck_assert_msg(is_kept(task) == (strchr(bounds[_i].kept, (int)('0' + task)) != NULL),
                       "task %u with %lu bytes", task, (unsigned long)bounds[_i].max_bytes);
 }
-END_TEST
 
-START_TEST(there_are_never_too_many)
+TEST(there_are_never_too_many)
 {
     for (unsigned task = 0; task < ENDED_KEPT + 2; task++)
         add(task, 100 + task);
@@ -91,7 +90,6 @@ START_TEST(there_are_never_too_many)
     for (unsigned task = 2; task < ENDED_KEPT + 2; task++)
         ck_assert(is_kept(task));
 }
-END_TEST
 
 static void note(void *context, enum log_level level, const char *event)
 {
@@ -99,7 +97,7 @@ static void note(void *context, enum log_level level, const char *event)
     buffer_append_format(context, "%.50s,", event);
 }
 
-START_TEST(logs_that_go_before_they_were_sent_are_told)
+TEST(logs_that_go_before_they_were_sent_are_told)
 {
     scope(text_free) char *folder = mem_format("%s/shipping", dir);
     scope(buffer_fini) struct buffer said = {0};
@@ -115,9 +113,8 @@ START_TEST(logs_that_go_before_they_were_sent_are_told)
     log_divert(NULL, NULL);
     ck_assert_str_eq(buffer_text(&said), "logs.removed task=00000000000000000000000000000001,");
 }
-END_TEST
 
-START_TEST(a_cleanup_that_has_failed_is_tried_again)
+TEST(a_cleanup_that_has_failed_is_tried_again)
 {
     static const char id[] = "00000000000000000000000000000001";
     scope(text_free) char *path = task_dir_path(dir, id);
@@ -141,16 +138,5 @@ START_TEST(a_cleanup_that_has_failed_is_tried_again)
     uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ended");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, the_oldest_go_until_the_rest_fits, 0, sizeof bounds / sizeof *bounds);
-    tcase_add_test(tc, there_are_never_too_many);
-    tcase_add_test(tc, logs_that_go_before_they_were_sent_are_told);
-    tcase_add_test(tc, a_cleanup_that_has_failed_is_tried_again);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

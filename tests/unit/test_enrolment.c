@@ -107,7 +107,7 @@ static void tear_down(void)
     pki_fini(&next_pki);
 }
 
-START_TEST(without_a_token_nobody_is_dialled)
+TEST(without_a_token_nobody_is_dialled, .rows = 3)
 {
     static const char *const texts[] = {NULL, "CAIS1-worker-12", ""};
     struct enrolment *enrolment = open_with(texts[_i]);
@@ -117,9 +117,8 @@ START_TEST(without_a_token_nobody_is_dialled)
     ck_assert_int_eq(enrolment_dial(enrolment, now_s, &dial, &first), -ENOKEY);
     enrolment_free(enrolment);
 }
-END_TEST
 
-START_TEST(a_certificate_is_kept_and_found_again)
+TEST(a_certificate_is_kept_and_found_again)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
 
@@ -132,9 +131,8 @@ START_TEST(a_certificate_is_kept_and_found_again)
     ck_assert(!is_first(enrolment));
     enrolment_free(enrolment);
 }
-END_TEST
 
-START_TEST(what_is_not_ours_is_not_taken)
+TEST(what_is_not_ours_is_not_taken)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
 
@@ -145,9 +143,8 @@ START_TEST(what_is_not_ours_is_not_taken)
     ck_assert(is_first(enrolment));
     enrolment_free(enrolment);
 }
-END_TEST
 
-START_TEST(it_is_renewed_in_the_second_half_of_its_life_by_the_same_key)
+TEST(it_is_renewed_in_the_second_half_of_its_life_by_the_same_key)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
     struct identity before, after;
@@ -165,9 +162,8 @@ START_TEST(it_is_renewed_in_the_second_half_of_its_life_by_the_same_key)
     ck_assert_int_eq(after.not_after - before.not_after, 73 * DAY_S);
     enrolment_free(enrolment);
 }
-END_TEST
 
-START_TEST(who_asks_in_vain_asks_ever_more_seldom)
+TEST(who_asks_in_vain_asks_ever_more_seldom)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
     uint64_t now_ms = 0;
@@ -186,10 +182,9 @@ START_TEST(who_asks_in_vain_asks_ever_more_seldom)
     ck_assert_uint_lt(asked, 40);
     enrolment_free(enrolment);
 }
-END_TEST
 
 /* No token is needed: the managers know the key, and the worker their authority. */
-START_TEST(one_that_has_run_out_begins_anew_without_a_token)
+TEST(one_that_has_run_out_begins_anew_without_a_token)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
 
@@ -202,9 +197,8 @@ START_TEST(one_that_has_run_out_begins_anew_without_a_token)
     ck_assert(!is_first(enrolment));
     enrolment_free(enrolment);
 }
-END_TEST
 
-START_TEST(a_token_of_a_new_authority_takes_the_worker_over)
+TEST(a_token_of_a_new_authority_takes_the_worker_over)
 {
     struct enrolment *enrolment = open_with(token_of(&pki));
 
@@ -216,19 +210,5 @@ START_TEST(a_token_of_a_new_authority_takes_the_worker_over)
     ck_assert(!is_first(enrolment));
     enrolment_free(enrolment);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("enrolment");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, without_a_token_nobody_is_dialled, 0, 3);
-    tcase_add_test(tc, a_certificate_is_kept_and_found_again);
-    tcase_add_test(tc, what_is_not_ours_is_not_taken);
-    tcase_add_test(tc, it_is_renewed_in_the_second_half_of_its_life_by_the_same_key);
-    tcase_add_test(tc, who_asks_in_vain_asks_ever_more_seldom);
-    tcase_add_test(tc, one_that_has_run_out_begins_anew_without_a_token);
-    tcase_add_test(tc, a_token_of_a_new_authority_takes_the_worker_over);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

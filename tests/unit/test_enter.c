@@ -105,14 +105,13 @@ static const struct {
     {"no such program", {"main", "/nope"}, 127, "exec /nope: No such file or directory\n"},
 };
 
-START_TEST(a_command_runs_as_the_container_does)
+TEST(a_command_runs_as_the_container_does, .rows = ROWS(cases))
 {
     ck_assert_msg(run(cases[_i].words) == cases[_i].code, "%s", cases[_i].why);
     ck_assert_str_eq(buffer_text(&said), cases[_i].said);
 }
-END_TEST
 
-START_TEST(a_terminal_has_the_size_it_is_given)
+TEST(a_terminal_has_the_size_it_is_given)
 {
     struct winsize size;
     int master, slave;
@@ -128,14 +127,5 @@ START_TEST(a_terminal_has_the_size_it_is_given)
     close(master);
     close(slave);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("enter");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_command_runs_as_the_container_does, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, a_terminal_has_the_size_it_is_given);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

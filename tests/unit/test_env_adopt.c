@@ -107,7 +107,7 @@ static void reopen(void)
     ck_assert_int_eq(env_open(state, MAP, names, 2, &env), 0);
 }
 
-START_TEST(what_is_adopted_is_read_and_written_from_then_on)
+TEST(what_is_adopted_is_read_and_written_from_then_on)
 {
     struct env *next = fill("new");
 
@@ -122,19 +122,17 @@ START_TEST(what_is_adopted_is_read_and_written_from_then_on)
     reopen();
     expect(env, "newer");
 }
-END_TEST
 
-START_TEST(the_adopted_one_is_locked)
+TEST(the_adopted_one_is_locked)
 {
     struct env *other = NULL;
 
     adopt("new");
     ck_assert_int_eq(env_open(state, MAP, names, 2, &other), -EUSERS);
 }
-END_TEST
 
 /* A crash leaves one of these, whatever was going on. */
-START_TEST(a_crash_before_the_exchange_leaves_the_old_one)
+TEST(a_crash_before_the_exchange_leaves_the_old_one)
 {
     struct env *next = fill("new");
 
@@ -142,9 +140,8 @@ START_TEST(a_crash_before_the_exchange_leaves_the_old_one)
     reopen();
     expect(env, "old");
 }
-END_TEST
 
-START_TEST(a_crash_after_the_exchange_leaves_the_new_one)
+TEST(a_crash_after_the_exchange_leaves_the_new_one)
 {
     struct env *next = fill("new");
 
@@ -154,9 +151,8 @@ START_TEST(a_crash_after_the_exchange_leaves_the_new_one)
     reopen();
     expect(env, "new");
 }
-END_TEST
 
-START_TEST(an_environment_is_placed_once)
+TEST(an_environment_is_placed_once)
 {
     struct env *next = fill("new");
     char other[64];
@@ -171,9 +167,8 @@ START_TEST(an_environment_is_placed_once)
     env_free(next);
     ck_assert_int_eq(env_remove(other), 0);
 }
-END_TEST
 
-START_TEST(a_transaction_that_stays_is_not_waited_for_for_ever)
+TEST(a_transaction_that_stays_is_not_waited_for_for_ever)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct env *next = fill("new");
@@ -190,9 +185,8 @@ START_TEST(a_transaction_that_stays_is_not_waited_for_for_ever)
     expect(env, "new");
     env_free(next);
 }
-END_TEST
 
-START_TEST(a_picture_is_taken_away)
+TEST(a_picture_is_taken_away)
 {
     scope(picture_free) struct picture *first = NULL;
     scope(picture_free) struct picture *second = NULL;
@@ -212,9 +206,8 @@ START_TEST(a_picture_is_taken_away)
     ck_assert_int_eq(picture_enter(second, &txn), -ESTALE);
     ck_assert_int_eq(picture_enter(first, &txn), -ESTALE);
 }
-END_TEST
 
-START_TEST(the_map_grows_before_it_is_full)
+TEST(the_map_grows_before_it_is_full)
 {
     static char value[1000];
     size_t used, map;
@@ -236,7 +229,6 @@ START_TEST(the_map_grows_before_it_is_full)
     ck_assert_uint_gt(used, 4 * MAP);
     ck_assert_uint_ge(map, used);
 }
-END_TEST
 
 static atomic_bool done;
 static pthread_barrier_t reading;
@@ -285,7 +277,7 @@ static void *look_on(void *unused)
     return (void *)lost;
 }
 
-START_TEST(readers_read_on_while_it_is_exchanged_and_grown)
+TEST(readers_read_on_while_it_is_exchanged_and_grown)
 {
     pthread_t readers[READERS], looker;
     void *count;
@@ -313,7 +305,6 @@ START_TEST(readers_read_on_while_it_is_exchanged_and_grown)
     pthread_barrier_destroy(&reading);
     expect(env, "more");
 }
-END_TEST
 
 static int read_as_another_process(void)
 {
@@ -336,7 +327,7 @@ static int read_as_another_process(void)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-START_TEST(another_process_reads_one_that_is_written_to)
+TEST(another_process_reads_one_that_is_written_to)
 {
     ck_assert_int_eq(read_as_another_process(), 0);
     store(env, "two");
@@ -344,22 +335,5 @@ START_TEST(another_process_reads_one_that_is_written_to)
     store(env, "old");
     expect(env, "old");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("env_adopt");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_adopted_is_read_and_written_from_then_on);
-    tcase_add_test(tc, the_adopted_one_is_locked);
-    tcase_add_test(tc, a_crash_before_the_exchange_leaves_the_old_one);
-    tcase_add_test(tc, a_crash_after_the_exchange_leaves_the_new_one);
-    tcase_add_test(tc, an_environment_is_placed_once);
-    tcase_add_test(tc, a_transaction_that_stays_is_not_waited_for_for_ever);
-    tcase_add_test(tc, a_picture_is_taken_away);
-    tcase_add_test(tc, the_map_grows_before_it_is_full);
-    tcase_add_test(tc, readers_read_on_while_it_is_exchanged_and_grown);
-    tcase_add_test(tc, another_process_reads_one_that_is_written_to);
-    return run_cases("env_adopt", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -143,7 +143,7 @@ static char *verify(size_t most)
     return problem;
 }
 
-START_TEST(what_is_whole_is_read_whatever_the_portions)
+TEST(what_is_whole_is_read_whatever_the_portions)
 {
     ck_assert_int_eq(read_one(TABLE_CLUSTER, "record-07"), 0);
     ck_assert_int_eq(read_one(TABLE_CLUSTER, "record-"), ENV_ABSENT);
@@ -153,10 +153,9 @@ START_TEST(what_is_whole_is_read_whatever_the_portions)
     for (size_t most = 1; most < 3 * RECORDS; most++)
         ck_assert_ptr_null(verify(most));
 }
-END_TEST
 
 /* Keys, values and checksums: each bit of each place where the name stands. */
-START_TEST(a_record_with_any_bit_turned_is_told)
+TEST(a_record_with_any_bit_turned_is_told)
 {
     off_t places[8];
     size_t count = find("record-17", places, 8);
@@ -189,10 +188,9 @@ START_TEST(a_record_with_any_bit_turned_is_told)
     open_env();
     ck_assert_ptr_null(verify(7));
 }
-END_TEST
 
 /* The first and the last entry too, by which the log's bounds are known. */
-START_TEST(a_damaged_entry_is_named_wherever_it_is)
+TEST(a_damaged_entry_is_named_wherever_it_is)
 {
     char name[24];
     scope(txn_abort) struct txn *txn = NULL;
@@ -225,7 +223,6 @@ START_TEST(a_damaged_entry_is_named_wherever_it_is)
     }
     open_env();
 }
-END_TEST
 
 /* A page that says that it holds less: nothing is damaged, and records are gone. */
 /* Each record of a page adds two to a number in its head. */
@@ -244,7 +241,7 @@ static void count_more(off_t page, int records)
     free(path);
 }
 
-START_TEST(records_that_cannot_be_reached_are_told)
+TEST(records_that_cannot_be_reached_are_told)
 {
     off_t places[8];
     size_t count = find("record-39", places, 8), told = 0;
@@ -265,9 +262,8 @@ START_TEST(records_that_cannot_be_reached_are_told)
     ck_assert_uint_ge(told, 1);
     open_env();
 }
-END_TEST
 
-START_TEST(a_record_under_another_key_or_in_another_database_is_none)
+TEST(a_record_under_another_key_or_in_another_database_is_none)
 {
     uint8_t stored[16];
     struct bytes value;
@@ -280,7 +276,6 @@ START_TEST(a_record_under_another_key_or_in_another_database_is_none)
     ck_assert_int_eq(env_check_take(3, text("a"), (struct bytes){stored, 8}, &value), -EUCLEAN);
     ck_assert_int_eq(env_check_take(3, text("a"), (struct bytes){stored, 3}, &value), -EUCLEAN);
 }
-END_TEST
 
 /* As LMDB itself would write it, and as it was before there were checksums. */
 static void make_unchecked(void)
@@ -300,7 +295,7 @@ static void make_unchecked(void)
     mdb_env_close(mdb);
 }
 
-START_TEST(what_was_made_without_checksums_is_refused)
+TEST(what_was_made_without_checksums_is_refused)
 {
     env_free(steal(env));
     ck_assert_int_eq(env_remove(dir), 0);
@@ -308,18 +303,5 @@ START_TEST(what_was_made_without_checksums_is_refused)
     make_unchecked();
     ck_assert_int_eq(env_open(dir, MAP, table_names, TABLE_COUNT, &env), -EUCLEAN);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("env_check");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_whole_is_read_whatever_the_portions);
-    tcase_add_test(tc, a_record_with_any_bit_turned_is_told);
-    tcase_add_test(tc, a_damaged_entry_is_named_wherever_it_is);
-    tcase_add_test(tc, records_that_cannot_be_reached_are_told);
-    tcase_add_test(tc, a_record_under_another_key_or_in_another_database_is_none);
-    tcase_add_test(tc, what_was_made_without_checksums_is_refused);
-    return run_cases("env_check", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

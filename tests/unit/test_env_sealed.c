@@ -83,7 +83,7 @@ static bool is_in(const char *name, const char *what)
     return there;
 }
 
-START_TEST(what_was_put_is_read_again)
+TEST(what_was_put_is_read_again)
 {
     struct bytes key, value, other;
     struct cursor *cursor;
@@ -108,9 +108,8 @@ START_TEST(what_was_put_is_read_again)
     cursor_close(cursor);
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(values_outlive_other_reads)
+TEST(values_outlive_other_reads)
 {
     struct bytes apple, plum;
     struct txn *txn;
@@ -123,9 +122,8 @@ START_TEST(values_outlive_other_reads)
     ck_assert_mem_eq(apple.base, secret, apple.len);
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(no_file_has_the_text)
+TEST(no_file_has_the_text)
 {
     struct txn *txn;
 
@@ -143,9 +141,8 @@ START_TEST(no_file_has_the_text)
     ck_reads(txn, "pear", secret);
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(numbers_stay_as_they_are)
+TEST(numbers_stay_as_they_are)
 {
     struct txn *txn;
 
@@ -157,19 +154,17 @@ START_TEST(numbers_stay_as_they_are)
     ck_reads(txn, "count", "12345678");
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(without_its_keys_it_does_not_open)
+TEST(without_its_keys_it_does_not_open)
 {
     put("apple", secret);
     ck_assert_int_eq(reopen(NULL), -ENOKEY);
     ck_assert_int_eq(env_open_readonly(scratch, names, 2, NULL, &env), -ENOKEY);
     ck_assert_int_eq(env_open_readonly(scratch, names, 2, keys, &env), 0);
 }
-END_TEST
 
 /* 0.1.0 and its like look at this before all else: a journal of version 1 they would open. */
-START_TEST(older_programs_are_told_by_the_journal)
+TEST(older_programs_are_told_by_the_journal)
 {
     uint8_t head[12];
     int fd = open(scratch_path("journal"), O_RDONLY | O_CLOEXEC);
@@ -178,9 +173,8 @@ START_TEST(older_programs_are_told_by_the_journal)
     close(fd);
     ck_assert_mem_eq(head, "caisjrnl\0\0\0\2", sizeof head);
 }
-END_TEST
 
-START_TEST(other_keys_read_nothing)
+TEST(other_keys_read_nothing)
 {
     scope(keyring_free) struct keyring *others = keyring_new();
     struct bytes value;
@@ -194,9 +188,8 @@ START_TEST(other_keys_read_nothing)
     txn_abort(txn);
     env_free(steal(env));
 }
-END_TEST
 
-START_TEST(a_plain_one_stays_plain)
+TEST(a_plain_one_stays_plain)
 {
     struct txn *txn;
 
@@ -214,20 +207,5 @@ START_TEST(a_plain_one_stays_plain)
     ck_reads(txn, "pear", secret);
     txn_abort(txn);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("env_sealed");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_put_is_read_again);
-    tcase_add_test(tc, values_outlive_other_reads);
-    tcase_add_test(tc, no_file_has_the_text);
-    tcase_add_test(tc, numbers_stay_as_they_are);
-    tcase_add_test(tc, without_its_keys_it_does_not_open);
-    tcase_add_test(tc, older_programs_are_told_by_the_journal);
-    tcase_add_test(tc, other_keys_read_nothing);
-    tcase_add_test(tc, a_plain_one_stays_plain);
-    return run_cases("env_sealed", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -94,7 +94,7 @@ static size_t in_journal(void)
     return count;
 }
 
-START_TEST(what_is_secured_is_there_after_a_crash_and_nothing_else)
+TEST(what_is_secured_is_there_after_a_crash_and_nothing_else)
 {
     struct txn *txn = begin();
 
@@ -111,9 +111,8 @@ START_TEST(what_is_secured_is_there_after_a_crash_and_nothing_else)
     ck_assert(!has(txn, "pear", "green"));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(one_transaction_may_secure_again_and_again)
+TEST(one_transaction_may_secure_again_and_again)
 {
     struct txn *txn = begin();
 
@@ -130,9 +129,8 @@ START_TEST(one_transaction_may_secure_again_and_again)
     ck_assert(has(txn, "pear", "yellow"));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(a_commit_shows_it_and_voids_the_journal)
+TEST(a_commit_shows_it_and_voids_the_journal)
 {
     struct txn *txn = begin();
 
@@ -148,9 +146,8 @@ START_TEST(a_commit_shows_it_and_voids_the_journal)
     ck_assert(!txn_changed(txn));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(an_abort_takes_back_what_was_not_secured)
+TEST(an_abort_takes_back_what_was_not_secured)
 {
     struct txn *txn = begin();
 
@@ -163,9 +160,8 @@ START_TEST(an_abort_takes_back_what_was_not_secured)
     ck_assert(!has(txn, "pear", "green"));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(what_began_with_the_journal_ends_by_a_commit)
+TEST(what_began_with_the_journal_ends_by_a_commit)
 {
     struct txn *txn = begin();
 
@@ -183,9 +179,8 @@ START_TEST(what_began_with_the_journal_ends_by_a_commit)
     ck_assert_int_eq(txn_secure(txn), 0);
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(a_cut_is_done_again)
+TEST(a_cut_is_done_again)
 {
     struct txn *txn = begin();
 
@@ -204,9 +199,8 @@ START_TEST(a_cut_is_done_again)
     ck_assert(!has(txn, "e", "old"));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(without_a_journal_one_commits)
+TEST(without_a_journal_one_commits)
 {
     struct txn *txn = NULL;
     struct env *other = NULL;
@@ -219,9 +213,8 @@ START_TEST(without_a_journal_one_commits)
     ck_assert_int_eq(txn_commit(txn), 0);
     env_free(other);
 }
-END_TEST
 
-START_TEST(a_full_journal_asks_for_a_commit)
+TEST(a_full_journal_asks_for_a_commit)
 {
     uint8_t *big = calloc(1, ROOM);
     struct txn *txn = begin();
@@ -238,10 +231,9 @@ START_TEST(a_full_journal_asks_for_a_commit)
     txn_abort(txn);
     free(big);
 }
-END_TEST
 
 /* Making it is a commit, and a commit voids the journal. */
-START_TEST(a_database_that_is_new_at_opening_loses_nothing)
+TEST(a_database_that_is_new_at_opening_loses_nothing)
 {
     struct txn *txn = begin();
 
@@ -253,9 +245,8 @@ START_TEST(a_database_that_is_new_at_opening_loses_nothing)
     ck_assert(readers_see("apple", "red"));
     ck_assert_uint_eq(in_journal(), 0);
 }
-END_TEST
 
-START_TEST(a_note_about_an_unknown_database_is_refused)
+TEST(a_note_about_an_unknown_database_is_refused)
 {
     struct txn *txn = begin();
     int r;
@@ -269,9 +260,8 @@ START_TEST(a_note_about_an_unknown_database_is_refused)
     ck_assert_int_eq(r, -EBADMSG);
     open_it();
 }
-END_TEST
 
-START_TEST(each_directory_has_its_own_journal)
+TEST(each_directory_has_its_own_journal)
 {
     struct env *other = NULL;
     struct txn *txn = begin();
@@ -300,9 +290,8 @@ START_TEST(each_directory_has_its_own_journal)
     ck_assert(!has(txn, "apple", "of the old"));
     txn_abort(txn);
 }
-END_TEST
 
-START_TEST(a_reader_of_another_process_can_tell_what_is_in_it)
+TEST(a_reader_of_another_process_can_tell_what_is_in_it)
 {
     struct txn *txn = begin();
     struct env *reader = NULL;
@@ -319,7 +308,6 @@ START_TEST(a_reader_of_another_process_can_tell_what_is_in_it)
     env_free(reader);
     open_it();
 }
-END_TEST
 
 static void overwrite_journal(long at)
 {
@@ -332,7 +320,7 @@ static void overwrite_journal(long at)
     close(fd);
 }
 
-START_TEST(a_damaged_journal_is_refused)
+TEST(a_damaged_journal_is_refused)
 {
     struct txn *txn = begin();
     int r;
@@ -350,25 +338,5 @@ START_TEST(a_damaged_journal_is_refused)
     overwrite_journal(2 * 4096 + 40); /* The last one may have been cut short. */
     open_it();
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("env_secure");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_secured_is_there_after_a_crash_and_nothing_else);
-    tcase_add_test(tc, one_transaction_may_secure_again_and_again);
-    tcase_add_test(tc, a_commit_shows_it_and_voids_the_journal);
-    tcase_add_test(tc, an_abort_takes_back_what_was_not_secured);
-    tcase_add_test(tc, what_began_with_the_journal_ends_by_a_commit);
-    tcase_add_test(tc, a_cut_is_done_again);
-    tcase_add_test(tc, without_a_journal_one_commits);
-    tcase_add_test(tc, a_full_journal_asks_for_a_commit);
-    tcase_add_test(tc, a_database_that_is_new_at_opening_loses_nothing);
-    tcase_add_test(tc, a_note_about_an_unknown_database_is_refused);
-    tcase_add_test(tc, each_directory_has_its_own_journal);
-    tcase_add_test(tc, a_reader_of_another_process_can_tell_what_is_in_it);
-    tcase_add_test(tc, a_damaged_journal_is_refused);
-    return run_cases("env_secure", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

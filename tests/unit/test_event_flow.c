@@ -75,7 +75,7 @@ static void ck_assert_dead_letter(const char *attribute, const char *piece)
 
 /* ---- events */
 
-START_TEST(an_event_arrives_as_it_was_put)
+TEST(an_event_arrives_as_it_was_put)
 {
     scope(document_free) json_t *answer = NULL;
     scope(text_free) char *expected = NULL;
@@ -97,10 +97,9 @@ START_TEST(an_event_arrives_as_it_was_put)
     ck_assert_counted(events, 0);
     ck_assert_counted(invocations, 0);
 }
-END_TEST
 
 /* The event is one level deeper than its detail, whose object and number are levels too. */
-START_TEST(a_detail_that_no_rule_could_read_is_refused)
+TEST(a_detail_that_no_rule_could_read_is_refused, .rows = 2)
 {
     size_t lists = JSON_PARSER_MAX_DEPTH - 3 + (size_t)_i;
     char opening[JSON_PARSER_MAX_DEPTH] = "", closing[JSON_PARSER_MAX_DEPTH] = "";
@@ -116,9 +115,8 @@ START_TEST(a_detail_that_no_rule_could_read_is_refused)
     leader_work();
     ck_assert_drains("q", _i == 0 ? "1 " : "");
 }
-END_TEST
 
-START_TEST(a_rule_hears_only_what_comes_while_it_is_enabled)
+TEST(a_rule_hears_only_what_comes_while_it_is_enabled)
 {
     rule("other", QUEUE NUMBER);
     rule("shop", QUEUE NUMBER);
@@ -129,7 +127,6 @@ START_TEST(a_rule_hears_only_what_comes_while_it_is_enabled)
     leader_work();
     ck_assert_drains("q", "2 ");
 }
-END_TEST
 
 static const char *run_job(void)
 {
@@ -144,7 +141,7 @@ static const char *run_job(void)
     return arn;
 }
 
-START_TEST(nothing_is_kept_of_a_kind_that_no_rule_listens_to)
+TEST(nothing_is_kept_of_a_kind_that_no_rule_listens_to, .rows = 2)
 {
     if (_i == 1)
         done("PutRule", "{'Name':'r','EventPattern':'{`detail-type`:[`ECS Service Action`]}'}");
@@ -152,7 +149,6 @@ START_TEST(nothing_is_kept_of_a_kind_that_no_rule_listens_to)
     report(run_job(), 1, STATE__TASK_STATE__TASK_RUNNING, 0);
     ck_assert_counted(last_event, 0);
 }
-END_TEST
 
 /* Gives the events in the queue, as a list. */
 static json_t *ecs_events(void)
@@ -165,7 +161,7 @@ static json_t *ecs_events(void)
     return events;
 }
 
-START_TEST(a_task_s_events_have_the_state_of_their_moment)
+TEST(a_task_s_events_have_the_state_of_their_moment)
 {
     scope(document_free) json_t *events = NULL;
     const char *task;
@@ -188,9 +184,8 @@ START_TEST(a_task_s_events_have_the_state_of_their_moment)
     ck_assert(strstr(text_at(events, "2.detail.createdAt"), "2023-11-14T22:13:20.0"));
     ck_assert_str_ne(text_at(events, "1.id"), text_at(events, "2.id"));
 }
-END_TEST
 
-START_TEST(an_instance_s_events_have_growing_versions)
+TEST(an_instance_s_events_have_growing_versions)
 {
     scope(document_free) json_t *events = NULL;
 
@@ -207,9 +202,8 @@ START_TEST(an_instance_s_events_have_growing_versions)
     ck_assert_uint_eq(json_object_size(at(events, "0.detail.remainingResources.0")), 3);
     ck_assert_int_gt(number_at(events, "1.detail.version"), number_at(events, "0.detail.version"));
 }
-END_TEST
 
-START_TEST(a_service_s_events_say_what_and_why)
+TEST(a_service_s_events_say_what_and_why)
 {
     State__ServiceEvent unplaced = STATE__SERVICE_EVENT__INIT, *told = &unplaced;
     Command__NoteService note = COMMAND__NOTE_SERVICE__INIT;
@@ -241,7 +235,6 @@ START_TEST(a_service_s_events_say_what_and_why)
                      ARN "container-instance/default/" WORKERS "1");
     ck_assert_str_eq(text_at(events, "2.detail.eventName"), "SERVICE_DEPLOYMENT_COMPLETED");
 }
-END_TEST
 
 /* ---- what targets get */
 
@@ -262,7 +255,7 @@ static const struct {
     {TEMPLATE("<aws.events.rule-name>: <who>"), "shop: a'b "},
 };
 
-START_TEST(a_target_gets_its_input)
+TEST(a_target_gets_its_input, .rows = ROWS(inputs))
 {
     scope(text_free) char *target = mem_format(QUEUE "%s", inputs[_i].members);
 
@@ -273,9 +266,8 @@ START_TEST(a_target_gets_its_input)
     leader_work();
     ck_assert_drains("q", inputs[_i].body);
 }
-END_TEST
 
-START_TEST(an_empty_input_is_not_replaced_by_the_event)
+TEST(an_empty_input_is_not_replaced_by_the_event, .rows = 2)
 {
     done("Logs_20140328.CreateLogGroup", "{'logGroupName':'g'}");
     if (_i == 0)
@@ -289,9 +281,8 @@ START_TEST(an_empty_input_is_not_replaced_by_the_event)
     else
         ck_assert_dead_letter("ERROR_MESSAGE", "empty");
 }
-END_TEST
 
-START_TEST(a_task_is_run_with_what_its_target_says)
+TEST(a_task_is_run_with_what_its_target_says)
 {
     scope(buffer_fini) struct buffer printed = {0};
     scope(text_free) char *expected = quoted(
@@ -350,7 +341,6 @@ START_TEST(a_task_is_run_with_what_its_target_says)
     *strstr(buffer_text(&printed), "\"clientToken\"") = '\0';
     ck_assert_str_eq((const char *)printed.base, expected);
 }
-END_TEST
 
 static char *first_token(void)
 {
@@ -358,7 +348,7 @@ static char *first_token(void)
     return mem_string(((const Ecs__RunTaskRequest *)first_job()->request)->client_token);
 }
 
-START_TEST(a_new_leader_runs_a_task_with_the_same_token)
+TEST(a_new_leader_runs_a_task_with_the_same_token)
 {
     scope(text_free) char *first = NULL, *again = NULL, *retry = NULL;
 
@@ -375,9 +365,8 @@ START_TEST(a_new_leader_runs_a_task_with_the_same_token)
     retry = first_token();
     ck_assert_str_ne(first, retry);
 }
-END_TEST
 
-START_TEST(a_request_has_what_connection_and_target_say)
+TEST(a_request_has_what_connection_and_target_say)
 {
     static const char *const headers[] = {"Authorization: Basic dTpw", "X-Team: ours",
                                           "X-Of: a/b  c"};
@@ -396,9 +385,8 @@ START_TEST(a_request_has_what_connection_and_target_say)
     for (int i = 0; i < ROWS(headers); i++)
         ck_assert_str_eq(job->http.headers[i], headers[i]);
 }
-END_TEST
 
-START_TEST(an_event_cannot_lead_a_request_to_another_path)
+TEST(an_event_cannot_lead_a_request_to_another_path, .rows = 2)
 {
     http_rule("shop", 300,
               DEAD_LETTER ",'HttpParameters':{'PathParameterValues':['$.resources[0]']}");
@@ -409,9 +397,8 @@ START_TEST(an_event_cannot_lead_a_request_to_another_path)
     ck_assert_str_eq(buffer_text(&first_job()->http.url), "https://example.com/.../x?k=a%20b");
     ck_assert_dead_letter("ERROR_MESSAGE", "PathParameterValues");
 }
-END_TEST
 
-START_TEST(a_fifo_queue_gets_equal_inputs_each_time)
+TEST(a_fifo_queue_gets_equal_inputs_each_time)
 {
     make_queue("q.fifo", ",'FifoQueue':'true'");
     rule("shop", "'Arn':'" OF("sqs", "q.fifo") "','SqsParameters':{'MessageGroupId':'g'}" NUMBER);
@@ -420,7 +407,6 @@ START_TEST(a_fifo_queue_gets_equal_inputs_each_time)
     leader_work();
     ck_assert_drains("q.fifo", "1 1 ");
 }
-END_TEST
 
 /* ---- rights */
 
@@ -447,7 +433,7 @@ static const struct {
     {"'Arn':'" OF("events", "api-destination/absent/1") "'" AS_ROLE, "does not exist"},
 };
 
-START_TEST(what_cannot_be_invoked_is_a_dead_letter_at_once)
+TEST(what_cannot_be_invoked_is_a_dead_letter_at_once, .rows = ROWS(refusals))
 {
     scope(text_free) char *target = mem_format("%s" DEAD_LETTER, refusals[_i].target);
 
@@ -462,10 +448,9 @@ START_TEST(what_cannot_be_invoked_is_a_dead_letter_at_once)
     ck_assert_dead_letter("ERROR_MESSAGE", refusals[_i].why);
     ck_assert_counted(given_up, 1);
 }
-END_TEST
 
 /* The leader has found that the first target may be sent to. The second may not. */
-START_TEST(a_changed_target_does_not_get_the_rights_of_the_former)
+TEST(a_changed_target_does_not_get_the_rights_of_the_former)
 {
     struct leader_plans plans;
 
@@ -485,11 +470,10 @@ START_TEST(a_changed_target_does_not_get_the_rights_of_the_former)
     ck_assert_drains("q", "");
     ck_assert_counted(given_up, 2);
 }
-END_TEST
 
 /* ---- order, retries and bounds */
 
-START_TEST(a_failure_holds_up_its_own_resource_only)
+TEST(a_failure_holds_up_its_own_resource_only)
 {
     http_rule("shop", 300, NUMBER);
     put("shop", "a", 1);
@@ -511,9 +495,8 @@ START_TEST(a_failure_holds_up_its_own_resource_only)
     end_job(first_job(), DELIVERED);
     ck_assert_requests("2 ");
 }
-END_TEST
 
-START_TEST(pauses_grow_until_the_attempts_are_used_up)
+TEST(pauses_grow_until_the_attempts_are_used_up)
 {
     http_rule("shop", 300, NUMBER DEAD_LETTER ",'RetryPolicy':{'MaximumRetryAttempts':3}");
     put("shop", "a", 1);
@@ -531,9 +514,8 @@ START_TEST(pauses_grow_until_the_attempts_are_used_up)
     ck_assert_dead_letter("EXHAUSTED_RETRY_CONDITION", "MaximumRetryAttempts");
     ck_assert_counted(retried, 3);
 }
-END_TEST
 
-START_TEST(an_event_that_is_too_old_is_not_tried_again)
+TEST(an_event_that_is_too_old_is_not_tried_again)
 {
     http_rule("shop", 300, DEAD_LETTER ",'RetryPolicy':{'MaximumEventAgeInSeconds':3600}");
     put("shop", "a", 1);
@@ -544,9 +526,8 @@ START_TEST(an_event_that_is_too_old_is_not_tried_again)
     ck_assert_uint_eq(jobs_under_way(), 0);
     ck_assert_dead_letter("EXHAUSTED_RETRY_CONDITION", "MaximumEventAgeInSeconds");
 }
-END_TEST
 
-START_TEST(a_destination_is_called_at_its_rate)
+TEST(a_destination_is_called_at_its_rate)
 {
     http_rule("shop", 2, NUMBER);
     put("shop", "a", 1);
@@ -558,9 +539,8 @@ START_TEST(a_destination_is_called_at_its_rate)
     leader_work();
     ck_assert_requests("1 2 3 ");
 }
-END_TEST
 
-START_TEST(targets_that_stall_leave_room_for_another)
+TEST(targets_that_stall_leave_room_for_another)
 {
     http_rule("stalls", 100000, NUMBER);
     for (int i = 0; i < INVOKER_JOBS / INVOKER_TARGET_JOBS; i++) {
@@ -578,9 +558,8 @@ START_TEST(targets_that_stall_leave_room_for_another)
     leader_work();
     ck_assert_str_eq(list_entry(leader.jobs.prev, struct job, link)->body, "2");
 }
-END_TEST
 
-START_TEST(what_waits_follows_its_target_and_goes_with_it)
+TEST(what_waits_follows_its_target_and_goes_with_it, .rows = 2)
 {
     http_rule("shop", 300, "");
     put("shop", "a", 1);
@@ -595,7 +574,6 @@ START_TEST(what_waits_follows_its_target_and_goes_with_it)
     ck_assert_drains("q", _i == 0 ? "1 " : "");
     ck_assert_counted(invocations, 0);
 }
-END_TEST
 
 /* Add to the counts of what waits, as if others had that much. A negative number takes it back. */
 static void pretend(int64_t event_bytes, int64_t invocation_bytes)
@@ -610,7 +588,7 @@ static void pretend(int64_t event_bytes, int64_t invocation_bytes)
     ck_assert_int_eq(txn_commit(txn), 0);
 }
 
-START_TEST(a_full_bus_refuses_users_and_counts_the_rest)
+TEST(a_full_bus_refuses_users_and_counts_the_rest)
 {
     rule("aws.ecs", QUEUE);
     pretend(QUOTA_BUS_BYTES, 0);
@@ -620,9 +598,8 @@ START_TEST(a_full_bus_refuses_users_and_counts_the_rest)
     ck_assert_counted(dropped_events, 1);
     pretend(-QUOTA_BUS_BYTES, 0);
 }
-END_TEST
 
-START_TEST(among_full_backlogs_a_target_has_only_its_share)
+TEST(among_full_backlogs_a_target_has_only_its_share)
 {
     enum { LARGE = 200 << 10, SHARE = QUOTA_BACKLOG_BYTES / QUOTA_BACKLOG_CROWDED_PARTS / LARGE };
 
@@ -639,9 +616,8 @@ START_TEST(among_full_backlogs_a_target_has_only_its_share)
     ck_assert_drains("q", "1 ");
     pretend(0, -(QUOTA_BACKLOGS_BYTES / 2 + 1));
 }
-END_TEST
 
-START_TEST(the_check_of_the_tables_sees_a_wrong_count)
+TEST(the_check_of_the_tables_sees_a_wrong_count)
 {
     scope(text_free) char *difference = NULL;
     struct txn *txn;
@@ -654,37 +630,5 @@ START_TEST(the_check_of_the_tables_sees_a_wrong_count)
     ck_assert_str_eq(difference, "bytes of invocations: 0 are there, and 1 are counted");
     pretend(0, -1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("flow");
-
-    tcase_add_checked_fixture(tc, open_with_queues, events_world_close);
-    tcase_add_test(tc, an_event_arrives_as_it_was_put);
-    tcase_add_loop_test(tc, a_detail_that_no_rule_could_read_is_refused, 0, 2);
-    tcase_add_test(tc, a_rule_hears_only_what_comes_while_it_is_enabled);
-    tcase_add_loop_test(tc, nothing_is_kept_of_a_kind_that_no_rule_listens_to, 0, 2);
-    tcase_add_test(tc, a_task_s_events_have_the_state_of_their_moment);
-    tcase_add_test(tc, an_instance_s_events_have_growing_versions);
-    tcase_add_test(tc, a_service_s_events_say_what_and_why);
-    tcase_add_loop_test(tc, a_target_gets_its_input, 0, ROWS(inputs));
-    tcase_add_loop_test(tc, an_empty_input_is_not_replaced_by_the_event, 0, 2);
-    tcase_add_test(tc, a_task_is_run_with_what_its_target_says);
-    tcase_add_test(tc, a_new_leader_runs_a_task_with_the_same_token);
-    tcase_add_test(tc, a_request_has_what_connection_and_target_say);
-    tcase_add_loop_test(tc, an_event_cannot_lead_a_request_to_another_path, 0, 2);
-    tcase_add_test(tc, a_fifo_queue_gets_equal_inputs_each_time);
-    tcase_add_loop_test(tc, what_cannot_be_invoked_is_a_dead_letter_at_once, 0, ROWS(refusals));
-    tcase_add_test(tc, a_changed_target_does_not_get_the_rights_of_the_former);
-    tcase_add_test(tc, a_failure_holds_up_its_own_resource_only);
-    tcase_add_test(tc, pauses_grow_until_the_attempts_are_used_up);
-    tcase_add_test(tc, an_event_that_is_too_old_is_not_tried_again);
-    tcase_add_test(tc, a_destination_is_called_at_its_rate);
-    tcase_add_test(tc, targets_that_stall_leave_room_for_another);
-    tcase_add_loop_test(tc, what_waits_follows_its_target_and_goes_with_it, 0, 2);
-    tcase_add_test(tc, a_full_bus_refuses_users_and_counts_the_rest);
-    tcase_add_test(tc, among_full_backlogs_a_target_has_only_its_share);
-    tcase_add_test(tc, the_check_of_the_tables_sees_a_wrong_count);
-    return run_cases("event_flow", tc);
-}
+SUITE(.set_up = open_with_queues, .tear_down = events_world_close);

@@ -68,7 +68,7 @@ static const struct {
     {"{'$or':[{'source':['shop']},{'id':[1]}]}", false},
 };
 
-START_TEST(an_event_fits_or_not)
+TEST(an_event_fits_or_not, .rows = ROWS(matches))
 {
     scope(document_free) json_t *pattern = parsed(matches[_i].pattern), *object = parsed(event);
 
@@ -76,7 +76,6 @@ START_TEST(an_event_fits_or_not)
     ck_assert_msg(event_pattern_fits(&event_patterns, pattern, object) == matches[_i].fits, "%s",
                   matches[_i].pattern);
 }
-END_TEST
 
 /* Gives. */
 static json_t *parsed_repeating(const char *head, const char *piece, int times, const char *tail)
@@ -91,7 +90,7 @@ static json_t *parsed_repeating(const char *head, const char *piece, int times, 
 }
 
 /* If the two lengths were multiplied, this would not end in the time that a test has. */
-START_TEST(a_long_wildcard_is_found_in_a_long_text)
+TEST(a_long_wildcard_is_found_in_a_long_text)
 {
     scope(document_free) json_t *pattern =
         parsed_repeating("{'a':[{'wildcard':'*", "a", 100000, "b*'}]}");
@@ -99,7 +98,6 @@ START_TEST(a_long_wildcard_is_found_in_a_long_text)
 
     ck_assert(event_pattern_fits(&event_patterns, pattern, object));
 }
-END_TEST
 
 /* Each would fit the last element of the object's list. */
 static const struct {
@@ -110,7 +108,7 @@ static const struct {
     {"{'$or':[", "{'a':[1]},", "{'a':[2]}]}"},
 };
 
-START_TEST(long_lists_are_compared_only_so_far)
+TEST(long_lists_are_compared_only_so_far, .rows = ROWS(long_lists))
 {
     scope(document_free) json_t *pattern =
         parsed_repeating(long_lists[_i].head, long_lists[_i].piece, 400, long_lists[_i].tail);
@@ -120,7 +118,6 @@ START_TEST(long_lists_are_compared_only_so_far)
     ck_assert(event_pattern_fits(&event_patterns, pattern, some));
     ck_assert(!event_pattern_fits(&event_patterns, pattern, many));
 }
-END_TEST
 
 static const struct {
     const char *pattern, *why;
@@ -135,14 +132,13 @@ static const struct {
     {"{'a':[{'regex':'.*'}]}", "match type regex"},
 };
 
-START_TEST(a_pattern_that_cannot_be_followed_says_why)
+TEST(a_pattern_that_cannot_be_followed_says_why, .rows = ROWS(faults))
 {
     scope(document_free) json_t *pattern = parsed(faults[_i].pattern);
     scope(text_free) char *why = event_pattern_problem(&event_patterns, pattern);
 
     ck_assert_msg(why && strstr(why, faults[_i].why), "%s: %s", faults[_i].pattern, why);
 }
-END_TEST
 
 static const struct {
     const char *pattern;
@@ -154,13 +150,12 @@ static const struct {
     {"{'$or':[{'source':['a']},{'source':['b']}]}", (1 << EVENT_KINDS) - 1},
 };
 
-START_TEST(a_rule_listens_to_the_kinds_that_it_may_match)
+TEST(a_rule_listens_to_the_kinds_that_it_may_match, .rows = ROWS(listening))
 {
     scope(text_free) char *pattern = quoted(listening[_i].pattern);
 
     ck_assert_uint_eq(event_kinds_of_pattern(pattern), listening[_i].kinds | 1 << EVENT_CUSTOM);
 }
-END_TEST
 
 static const struct {
     const char *path, *found;
@@ -175,7 +170,7 @@ static const struct {
     {"$.detail[", ""},
 };
 
-START_TEST(a_path_names_a_part)
+TEST(a_path_names_a_part, .rows = ROWS(paths))
 {
     scope(document_free) json_t *object = parsed(event);
     scope(document_free) json_t *found = json_path_find(object, paths[_i].path);
@@ -186,9 +181,8 @@ START_TEST(a_path_names_a_part)
         document_print(found, &text);
     ck_assert_str_eq(buffer_text(&text), expected);
 }
-END_TEST
 
-START_TEST(numbers_are_printed_with_the_digits_that_they_need)
+TEST(numbers_are_printed_with_the_digits_that_they_need)
 {
     static const char text[] =
         "{\"a\\\"\":[0.1,0.30000000000000004,1700000000.123456,2.0,3],\"b\":{},\"c\":[]}";
@@ -198,28 +192,11 @@ START_TEST(numbers_are_printed_with_the_digits_that_they_need)
     document_print(object, &printed);
     ck_assert_str_eq(buffer_text(&printed), text);
 }
-END_TEST
 
-START_TEST(minifying_keeps_texts_and_numbers)
+TEST(minifying_keeps_texts_and_numbers)
 {
     char text[] = "{ \"a b\" : \"c \\\" d\\\\\" ,\r\n\t\"n\": 1.10e400 }";
 
     document_minify(text);
     ck_assert_str_eq(text, "{\"a b\":\"c \\\" d\\\\\",\"n\":1.10e400}");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("pattern");
-
-    tcase_add_loop_test(tc, an_event_fits_or_not, 0, ROWS(matches));
-    tcase_add_loop_test(tc, a_pattern_that_cannot_be_followed_says_why, 0, ROWS(faults));
-    tcase_add_loop_test(tc, a_rule_listens_to_the_kinds_that_it_may_match, 0, ROWS(listening));
-    tcase_add_loop_test(tc, a_path_names_a_part, 0, ROWS(paths));
-    tcase_add_test(tc, a_long_wildcard_is_found_in_a_long_text);
-    tcase_add_loop_test(tc, long_lists_are_compared_only_so_far, 0, ROWS(long_lists));
-    tcase_add_test(tc, numbers_are_printed_with_the_digits_that_they_need);
-    tcase_add_test(tc, minifying_keeps_texts_and_numbers);
-    return run_cases("event_pattern", tc);
 }

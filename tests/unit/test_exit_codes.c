@@ -38,7 +38,7 @@ static const struct {
     {{0, 0, END}, {0, 0, 0, END}},
 };
 
-START_TEST(codes_come_back_as_they_were_given)
+TEST(codes_come_back_as_they_were_given, .rows = ROWS(today))
 {
     Ecs__RegisterTaskDefinitionRequest spec = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -57,7 +57,6 @@ START_TEST(codes_come_back_as_they_were_given)
     are(policy.ignored_exit_codes, count, today[_i].asked);
     free(policy.ignored_exit_codes);
 }
-END_TEST
 
 /* The parser of 0.1.0 put each code into eight bytes, and had the list begin with them. */
 static const struct {
@@ -70,7 +69,7 @@ static const struct {
     {{0, 1, 2, 3, 4, END}, {0, 1, 2, END}},
 };
 
-START_TEST(what_0_1_0_stored_is_read_as_far_as_it_goes)
+TEST(what_0_1_0_stored_is_read_as_far_as_it_goes, .rows = ROWS(released))
 {
     int32_t stored[2 * MOST] = {0};
     size_t count = count_of(released[_i].asked);
@@ -78,15 +77,4 @@ START_TEST(what_0_1_0_stored_is_read_as_far_as_it_goes)
     for (size_t i = 0; i < count; i++)
         memcpy((char *)stored + 8 * i, &released[_i].asked[i], sizeof(int32_t));
     are(stored, exit_codes_read(stored, count), released[_i].known);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("exit_codes");
-
-    tcase_add_loop_test(tc, codes_come_back_as_they_were_given, 0, sizeof today / sizeof *today);
-    tcase_add_loop_test(tc, what_0_1_0_stored_is_read_as_far_as_it_goes, 0,
-                        sizeof released / sizeof *released);
-    return run_cases("proto", tc);
 }

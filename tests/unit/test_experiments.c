@@ -104,7 +104,7 @@ static const struct {
     {TARGET_OF("rds:cluster", "'resourceTags':{'k':'v'}"), 0, ""},
 };
 
-START_TEST(a_target_finds_what_it_describes)
+TEST(a_target_finds_what_it_describes)
 {
     for (int i = 0; i < ROWS(targets); i++) {
         struct fis_id id =
@@ -117,7 +117,6 @@ START_TEST(a_target_finds_what_it_describes)
         stop_experiment(id);
     }
 }
-END_TEST
 
 static size_t count_resolved(const char *target)
 {
@@ -129,7 +128,7 @@ static size_t count_resolved(const char *target)
 
 #define OF_SERVICE(text) TARGET_OF("ecs:task", "'parameters':{'service':'" text "'}")
 
-START_TEST(a_service_s_arn_finds_nothing_in_another_cluster)
+TEST(a_service_s_arn_finds_nothing_in_another_cluster)
 {
     char ids[WORLD_WORKERS][33];
 
@@ -143,9 +142,8 @@ START_TEST(a_service_s_arn_finds_nothing_in_another_cluster)
     ck_assert_uint_eq(count_resolved(OF_SERVICE(ARN "service/staging/web")), 0);
     ck_assert_uint_eq(count_resolved(OF_SERVICE("web/")), 0);
 }
-END_TEST
 
-START_TEST(a_team_s_tag_in_a_zone_does_not_find_its_managers)
+TEST(a_team_s_tag_in_a_zone_does_not_find_its_managers)
 {
     done(ECS "TagResource", "{'resourceArn':'" ARN "container-instance/default/" WORKERS
                             "1','tags':[{'key':'team','value':'a'}]}");
@@ -154,9 +152,8 @@ START_TEST(a_team_s_tag_in_a_zone_does_not_find_its_managers)
                                                    "Placement.AvailabilityZone", "'us-east-1a'"))),
                       1);
 }
-END_TEST
 
-START_TEST(what_is_empty_or_only_previewed_is_skipped)
+TEST(what_is_empty_or_only_previewed_is_skipped)
 {
     struct fis_id id =
         run_experiment(TASKS(",'resourceTags':{'k':'x'}") ",'actions':{" STOP("") "}");
@@ -176,7 +173,6 @@ START_TEST(what_is_empty_or_only_previewed_is_skipped)
         count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets"), 3);
     ck_assert_uint_eq(stopped_tasks(), 0);
 }
-END_TEST
 
 /* The targets and actions of AWS's scenario "AZ Availability: Power Interruption" have these forms.
  */
@@ -194,7 +190,7 @@ END_TEST
 #define NO_CAPACITY HALF_HOUR ",'availabilityZoneIdentifiers':'us-east-1a','percentage':'100'"
 #define RESTARTED   "'completeIfInstancesTerminated':'true','startInstancesAfterDuration':'PT30M'"
 
-START_TEST(the_scenario_of_a_power_interruption_finds_a_zone_s_machines)
+TEST(the_scenario_of_a_power_interruption_finds_a_zone_s_machines)
 {
     static const char *const parts[][2] = {
         {"'role':{'resourceType':'aws:iam:role','resourceArns':[],'selectionMode':'ALL'}",
@@ -234,11 +230,10 @@ START_TEST(the_scenario_of_a_power_interruption_finds_a_zone_s_machines)
     ck_assert_uint_eq(count_of(call, "", "resolvedTargets"), 2);
     take_steps({call, "", 200, "instance/w1"}, {call, "", 200, "'manager':'m1'"});
 }
-END_TEST
 
 /* ---- actions */
 
-START_TEST(actions_follow_each_other_by_start_after)
+TEST(actions_follow_each_other_by_start_after)
 {
     struct fis_id id = run_experiment(
         TASKS(",'selectionMode':'COUNT(2)'") ",'actions':{" STOP(LATER) "," PAUSE "}");
@@ -255,9 +250,8 @@ START_TEST(actions_follow_each_other_by_start_after)
     fis_pass((uint64_t)(FIS_KEPT_DAYS + 1) * 24 * 60 * MINUTE_MS);
     take_steps({"GET /experiments", "", 200, "[]"});
 }
-END_TEST
 
-START_TEST(an_action_that_finds_its_tasks_gone_fails)
+TEST(an_action_that_finds_its_tasks_gone_fails)
 {
     struct fis_id late = run_experiment(TASKS("") ",'actions':{" PAUSE "," STOP(LATER) "}");
 
@@ -265,9 +259,8 @@ START_TEST(an_action_that_finds_its_tasks_gone_fails)
     fis_pass(MINUTE_MS + SECOND_MS);
     ck_assert_state(late, NULL, "failed", "The action stop failed. Its tasks have all stopped");
 }
-END_TEST
 
-START_TEST(drained_workers_come_back_at_the_end_or_at_a_stop)
+TEST(drained_workers_come_back_at_the_end_or_at_a_stop)
 {
     struct fis_id id;
 
@@ -285,7 +278,6 @@ START_TEST(drained_workers_come_back_at_the_end_or_at_a_stop)
     ck_assert_state(id, "drain", "stopped", "");
     ck_assert_uint_eq(draining_workers(), 1);
 }
-END_TEST
 
 static const char *const drains[][2] = {
     {ECS "UpdateContainerInstancesState",
@@ -293,7 +285,7 @@ static const char *const drains[][2] = {
     {"Cais.DrainWorker", "{'name':'w1'}"},
 };
 
-START_TEST(a_worker_that_the_operator_drains_meanwhile_stays_draining)
+TEST(a_worker_that_the_operator_drains_meanwhile_stays_draining, .rows = ROWS(drains))
 {
     struct fis_id id = run_experiment(CLUSTER ",'actions':{" DRAIN("100") "}");
 
@@ -304,9 +296,8 @@ START_TEST(a_worker_that_the_operator_drains_meanwhile_stays_draining)
     ck_assert_uint_eq(draining_workers(), 1);
     take_steps({ECS "ListContainerInstances", "{'status':'DRAINING'}", 200, WORKERS "1"});
 }
-END_TEST
 
-START_TEST(a_spot_worker_is_reclaimed_with_notice)
+TEST(a_spot_worker_is_reclaimed_with_notice)
 {
     struct fis_id id = run_experiment(TARGET_OF(
         "ec2:spot-instance",
@@ -324,14 +315,13 @@ START_TEST(a_spot_worker_is_reclaimed_with_notice)
     ck_assert(worker->reclaimed);
     ck_assert_uint_eq(worker->drain_deadline_ms - worker->draining_ms, 2 * (uint64_t)MINUTE_MS);
 }
-END_TEST
 
 #define ASSERT(states)                                                                             \
     "'actions':{" PAUSE                                                                            \
     ",'see':{'actionId':'aws:cloudwatch:assert-alarm-state','parameters':{'alarmArns':'" ALARM_ARN \
     "','alarmStates':'" states "'}}}"
 
-START_TEST(an_assertion_that_does_not_hold_ends_the_experiment)
+TEST(an_assertion_that_does_not_hold_ends_the_experiment)
 {
     struct fis_id id = run_experiment(ASSERT("ALARM, OK"));
 
@@ -340,11 +330,10 @@ START_TEST(an_assertion_that_does_not_hold_ends_the_experiment)
     ck_assert_state(id, NULL, "failed", "errors is in the state OK, and not in ALARM");
     ck_assert_state(id, "pause", "stopped", "");
 }
-END_TEST
 
 /* ---- what stops it */
 
-START_TEST(an_alarm_stops_an_experiment_however_short_it_is)
+TEST(an_alarm_stops_an_experiment_however_short_it_is)
 {
     struct fis_id guarded = run_experiment(GUARDED "," CLUSTER ",'actions':{" DRAIN("50") "}");
     struct fis_id other = run_experiment("'actions':{" PAUSE "}");
@@ -363,9 +352,8 @@ START_TEST(an_alarm_stops_an_experiment_however_short_it_is)
     fis_pass(0);
     ck_assert_state(guarded, NULL, "failed", "does not exist");
 }
-END_TEST
 
-START_TEST(no_action_starts_long_after_its_time)
+TEST(no_action_starts_long_after_its_time)
 {
     struct fis_id waiting = run_experiment(TASKS("") ",'actions':{" PAUSE "," STOP(LATER) "}");
     struct fis_id last = run_experiment("'actions':{" PAUSE "}");
@@ -377,9 +365,8 @@ START_TEST(no_action_starts_long_after_its_time)
     ck_assert_state(last, NULL, "completed", "");
     ck_assert_uint_eq(stopped_tasks(), 0);
 }
-END_TEST
 
-START_TEST(the_safety_lever_stops_all_and_lets_none_start)
+TEST(the_safety_lever_stops_all_and_lets_none_start)
 {
     struct fis_id id = run_experiment(CLUSTER ",'actions':{" DRAIN("50") "}");
 
@@ -394,7 +381,6 @@ START_TEST(the_safety_lever_stops_all_and_lets_none_start)
     done("PATCH /safetyLevers/default/state", "{'state':{'status':'disengaged','reason':'Over.'}}");
     ck_assert_state(run_experiment("'actions':{" PAUSE "}"), NULL, "running", "");
 }
-END_TEST
 
 /* ---- rights and limits */
 
@@ -435,7 +421,7 @@ static const struct {
     {ALL_BUT("ec2:DescribeInstances"), SUBNET, 0, "ec2:DescribeInstances"},
 };
 
-START_TEST(a_target_finds_what_the_role_may_describe)
+TEST(a_target_finds_what_the_role_may_describe)
 {
     for (int i = 0; i < 2 * ROWS(views); i++) {
         const int row = i / 2;
@@ -452,9 +438,8 @@ START_TEST(a_target_finds_what_the_role_may_describe)
         stop_experiment(id);
     }
 }
-END_TEST
 
-START_TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
+TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
 {
     struct fis_id template = make_template(TASKS("") "," SKIPPING ",'actions':{" STOP("") "}"), id;
 
@@ -467,7 +452,6 @@ START_TEST(a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see)
     fis_pass(0);
     ck_assert_state(id, "stop", "skipped", "ecs:DescribeTasks");
 }
-END_TEST
 
 static const struct {
     const char *statements, *members;
@@ -482,7 +466,7 @@ static const struct {
 };
 
 /* In AWS a role of the service itself finds targets, so users' roles often have no more. */
-START_TEST(a_target_finds_what_the_role_may_act_on)
+TEST(a_target_finds_what_the_role_may_act_on, .rows = ROWS(actors))
 {
     struct fis_id id = make_template(actors[_i].members);
 
@@ -493,9 +477,8 @@ START_TEST(a_target_finds_what_the_role_may_act_on)
         count_of(brief("GET /experiments/%s/resolvedTargets", id.text), "", "resolvedTargets"),
         actors[_i].count);
 }
-END_TEST
 
-START_TEST(an_experiment_does_only_what_its_role_allows)
+TEST(an_experiment_does_only_what_its_role_allows)
 {
     struct fis_id id = make_template(STOP_LATER("v") ",'roleArn':'" ROLE("other") "'");
     const char *start = brief("{'experimentTemplateId':'%s'}", id.text);
@@ -514,9 +497,8 @@ START_TEST(an_experiment_does_only_what_its_role_allows)
     ck_assert_state(id, "stop", "failed", "put-role-policy");
     ck_assert_uint_eq(stopped_tasks(), 0);
 }
-END_TEST
 
-START_TEST(experiments_together_hit_no_more_than_their_share)
+TEST(experiments_together_hit_no_more_than_their_share)
 {
     struct fis_id first;
 
@@ -536,9 +518,8 @@ START_TEST(experiments_together_hit_no_more_than_their_share)
     ck_assert_state(run_experiment(STOP_LATER("v")), NULL, "running", "");
     ck_assert_uint_eq(stopped_tasks() + draining_workers(), 0);
 }
-END_TEST
 
-START_TEST(two_that_start_together_do_not_stop_all_tasks)
+TEST(two_that_start_together_do_not_stop_all_tasks)
 {
     struct fis_id first, second;
 
@@ -552,11 +533,10 @@ START_TEST(two_that_start_together_do_not_stop_all_tasks)
     ck_assert_state(first, NULL, "completed", "");
     ck_assert_state(second, NULL, "failed", "2 of 2 tasks");
 }
-END_TEST
 
 #define CUT(worker) TARGET_OF("ec2:instance", FILTER("InstanceId", "'" worker "'")) "," CUT_LATER
 
-START_TEST(workers_that_are_draining_count_as_hit)
+TEST(workers_that_are_draining_count_as_hit)
 {
     fis.limit_percent = 50;
     done(ECS "UpdateContainerInstancesState",
@@ -565,9 +545,8 @@ START_TEST(workers_that_are_draining_count_as_hit)
                     "DRAINING, the experiment would hit 2 of 3 workers");
     ck_assert_state(run_experiment(CUT("w1")), NULL, "running", "");
 }
-END_TEST
 
-START_TEST(tasks_and_the_workers_of_the_rest_cannot_be_hit_together)
+TEST(tasks_and_the_workers_of_the_rest_cannot_be_hit_together)
 {
     struct fis_id first;
 
@@ -580,9 +559,8 @@ START_TEST(tasks_and_the_workers_of_the_rest_cannot_be_hit_together)
     ck_assert_state(run_experiment(CUT("w2")), NULL, "failed", "2 of 3 tasks");
     ck_assert_state(run_experiment(CUT("w1")), NULL, "running", "");
 }
-END_TEST
 
-START_TEST(a_majority_of_managers_always_stays)
+TEST(a_majority_of_managers_always_stays)
 {
     struct fis_id id = run_experiment(IN_ZONES("'us-east-1a','us-east-1b'") "," CUT_LATER);
 
@@ -595,11 +573,10 @@ START_TEST(a_majority_of_managers_always_stays)
     fis_pass(MINUTE_MS + SECOND_MS);
     ck_assert_state(id, "cut", "failed", "those that do not answer");
 }
-END_TEST
 
 /* ---- the log */
 
-START_TEST(the_log_tells_what_was_hit_and_how_alarms_stood)
+TEST(the_log_tells_what_was_hit_and_how_alarms_stood)
 {
     static const char *const types[] = {"experiment-start", "alarm-state",  "target-resolution-end",
                                         "action-start",     "action-start", "action-end",
@@ -633,37 +610,5 @@ START_TEST(the_log_tells_what_was_hit_and_how_alarms_stood)
     ck_assert_str_eq(text_at(records, "6.details.state"), "ALARM");
     ck_assert_str_eq(text_at(records, "8.details.experiment_state.status"), "stopped");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("experiments");
-
-    tcase_add_checked_fixture(tc, open_with_tasks, fis_world_close);
-    tcase_add_test(tc, a_target_finds_what_it_describes);
-    tcase_add_test(tc, a_service_s_arn_finds_nothing_in_another_cluster);
-    tcase_add_test(tc, a_team_s_tag_in_a_zone_does_not_find_its_managers);
-    tcase_add_test(tc, what_is_empty_or_only_previewed_is_skipped);
-    tcase_add_test(tc, the_scenario_of_a_power_interruption_finds_a_zone_s_machines);
-    tcase_add_test(tc, actions_follow_each_other_by_start_after);
-    tcase_add_test(tc, an_action_that_finds_its_tasks_gone_fails);
-    tcase_add_test(tc, drained_workers_come_back_at_the_end_or_at_a_stop);
-    tcase_add_loop_test(tc, a_worker_that_the_operator_drains_meanwhile_stays_draining, 0,
-                        ROWS(drains));
-    tcase_add_test(tc, a_spot_worker_is_reclaimed_with_notice);
-    tcase_add_test(tc, an_assertion_that_does_not_hold_ends_the_experiment);
-    tcase_add_test(tc, an_alarm_stops_an_experiment_however_short_it_is);
-    tcase_add_test(tc, no_action_starts_long_after_its_time);
-    tcase_add_test(tc, the_safety_lever_stops_all_and_lets_none_start);
-    tcase_add_test(tc, a_target_finds_what_the_role_may_describe);
-    tcase_add_test(tc, a_preview_needs_no_right_to_act_and_a_skip_names_the_right_to_see);
-    tcase_add_loop_test(tc, a_target_finds_what_the_role_may_act_on, 0, ROWS(actors));
-    tcase_add_test(tc, an_experiment_does_only_what_its_role_allows);
-    tcase_add_test(tc, experiments_together_hit_no_more_than_their_share);
-    tcase_add_test(tc, two_that_start_together_do_not_stop_all_tasks);
-    tcase_add_test(tc, workers_that_are_draining_count_as_hit);
-    tcase_add_test(tc, tasks_and_the_workers_of_the_rest_cannot_be_hit_together);
-    tcase_add_test(tc, a_majority_of_managers_always_stays);
-    tcase_add_test(tc, the_log_tells_what_was_hit_and_how_alarms_stood);
-    return run_cases("experiments", tc);
-}
+SUITE(.set_up = open_with_tasks, .tear_down = fis_world_close);

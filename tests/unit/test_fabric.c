@@ -1,7 +1,7 @@
 /* How the fabric passes on what processes say, and how they end (fabric_world.h). */
 #include "tests/unit/fabric_world.h"
 
-START_TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
+TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
 {
     struct sockaddr_in from;
     socklen_t size = sizeof from;
@@ -16,33 +16,29 @@ START_TEST(bytes_pass_both_ways_and_the_callee_sees_who_calls)
     ck_assert_int_eq(layout_find(layout, "w1", &w1), 0);
     ck_assert_uint_eq(from.sin_addr.s_addr, layout->nodes[w1].face.s_addr);
 }
-END_TEST
 
-START_TEST(bytes_pass_while_the_daemon_waits_for_something)
+TEST(bytes_pass_while_the_daemon_waits_for_something)
 {
     pair("m1");
     say(caller, "hello");
     ck_assert_int_eq(poll(&(struct pollfd){.fd = callee, .events = POLLIN}, 1, BOUND_MS), 1);
 }
-END_TEST
 
-START_TEST(a_stranger_is_refused)
+TEST(a_stranger_is_refused)
 {
     caller = call_from((struct in_addr){htonl(INADDR_LOOPBACK)}, 1);
     hear_reset(caller);
     ck_assert_uint_eq(fabric_count(fabric), 0);
 }
-END_TEST
 
-START_TEST(a_call_to_a_dead_process_is_reset_at_once)
+TEST(a_call_to_a_dead_process_is_reset_at_once)
 {
     caller = call_from(address_of("m1"), 2); /* Nobody listens as m3. */
     hear_reset(caller);
     until(fabric_count(fabric) == 0);
 }
-END_TEST
 
-START_TEST(half_a_close_is_half_a_close)
+TEST(half_a_close_is_half_a_close)
 {
     pair("m1");
     say(caller, "last");
@@ -55,9 +51,8 @@ START_TEST(half_a_close_is_half_a_close)
     hear_end(caller);
     until(fabric_count(fabric) == 0);
 }
-END_TEST
 
-START_TEST(a_reset_is_passed_on)
+TEST(a_reset_is_passed_on)
 {
     pair("m1");
     say(caller, "x");
@@ -66,9 +61,8 @@ START_TEST(a_reset_is_passed_on)
     hear_reset(callee);
     until(fabric_count(fabric) == 0);
 }
-END_TEST
 
-START_TEST(a_process_that_ends_is_noticed_by_its_callers)
+TEST(a_process_that_ends_is_noticed_by_its_callers)
 {
     pair("m1");
     say(callee, "x");
@@ -77,29 +71,13 @@ START_TEST(a_process_that_ends_is_noticed_by_its_callers)
     callee = -1;
     hear_end(caller);
 }
-END_TEST
 
-START_TEST(a_face_that_is_taken_is_an_error)
+TEST(a_face_that_is_taken_is_an_error)
 {
     struct fabric *other = NULL;
 
     ck_assert_int_eq(fabric_open(layout, faults, 1, &other), -EADDRINUSE);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("fabric");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, bytes_pass_both_ways_and_the_callee_sees_who_calls);
-    tcase_add_test(tc, bytes_pass_while_the_daemon_waits_for_something);
-    tcase_add_test(tc, a_stranger_is_refused);
-    tcase_add_test(tc, a_call_to_a_dead_process_is_reset_at_once);
-    tcase_add_test(tc, half_a_close_is_half_a_close);
-    tcase_add_test(tc, a_reset_is_passed_on);
-    tcase_add_test(tc, a_process_that_ends_is_noticed_by_its_callers);
-    tcase_add_test(tc, a_face_that_is_taken_is_an_error);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -26,7 +26,7 @@ static void heal(void)
     fabric_refresh(fabric);
 }
 
-START_TEST(a_cut_holds_everything_until_it_is_healed)
+TEST(a_cut_holds_everything_until_it_is_healed)
 {
     pair("m1");
     cut("m1", "m2", false);
@@ -40,9 +40,8 @@ START_TEST(a_cut_holds_everything_until_it_is_healed)
     hear(callee, "one three");
     hear(caller, "two");
 }
-END_TEST
 
-START_TEST(a_cut_one_way_leaves_the_other)
+TEST(a_cut_one_way_leaves_the_other)
 {
     pair("m1");
     cut("m1", "m2", true);
@@ -54,18 +53,16 @@ START_TEST(a_cut_one_way_leaves_the_other)
     heal();
     hear(callee, "held");
 }
-END_TEST
 
-START_TEST(other_links_do_not_feel_a_cut)
+TEST(other_links_do_not_feel_a_cut)
 {
     cut("m1", "m2", false);
     pair("m3");
     say(caller, "hello");
     hear(callee, "hello");
 }
-END_TEST
 
-START_TEST(a_call_over_a_cut_line_is_answered_when_it_is_mended)
+TEST(a_call_over_a_cut_line_is_answered_when_it_is_mended)
 {
     cut("m2", "m1", true); /* The way back: no connection can be made either. */
     caller = call("m1");
@@ -77,9 +74,8 @@ START_TEST(a_call_over_a_cut_line_is_answered_when_it_is_mended)
     callee = answer();
     hear(callee, "anyone?");
 }
-END_TEST
 
-START_TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
+TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
 {
     enum { CALLS = 20 };
     int calls[CALLS];
@@ -95,9 +91,8 @@ START_TEST(a_caller_who_gives_up_on_a_cut_line_leaves_nothing)
     for_a_while();
     ck_assert(!is_readable(listening));
 }
-END_TEST
 
-START_TEST(an_end_does_not_cross_a_cut)
+TEST(an_end_does_not_cross_a_cut)
 {
     pair("m1");
     say(caller, "x");
@@ -109,9 +104,8 @@ START_TEST(an_end_does_not_cross_a_cut)
     heal();
     hear_reset(callee);
 }
-END_TEST
 
-START_TEST(both_ends_gone_during_a_cut_leave_nothing)
+TEST(both_ends_gone_during_a_cut_leave_nothing)
 {
     pair("m1");
     cut("m1", "m2", false);
@@ -120,9 +114,8 @@ START_TEST(both_ends_gone_during_a_cut_leave_nothing)
     caller = callee = -1;
     until(fabric_count(fabric) == 0);
 }
-END_TEST
 
-START_TEST(a_slow_line_delays_and_keeps_the_order)
+TEST(a_slow_line_delays_and_keeps_the_order)
 {
     uint64_t began;
 
@@ -137,9 +130,8 @@ START_TEST(a_slow_line_delays_and_keeps_the_order)
     ck_assert_uint_ge(now_ms() - began, A_WHILE_MS + 40 - 2);
     hear_end(callee);
 }
-END_TEST
 
-START_TEST(a_slow_line_is_slow_one_way)
+TEST(a_slow_line_is_slow_one_way)
 {
     pair("m1");
     slow("m1", "m2", 60 * 1000, 0);
@@ -149,9 +141,8 @@ START_TEST(a_slow_line_is_slow_one_way)
     for_a_while();
     ck_assert(!is_readable(callee));
 }
-END_TEST
 
-START_TEST(a_call_over_a_slow_line_takes_its_time)
+TEST(a_call_over_a_slow_line_takes_its_time)
 {
     uint64_t began;
 
@@ -160,7 +151,6 @@ START_TEST(a_call_over_a_slow_line_takes_its_time)
     pair("m1");
     ck_assert_uint_ge(now_ms() - began, 50 - 2);
 }
-END_TEST
 
 static void pattern(uint8_t *out, size_t len, size_t from)
 {
@@ -207,7 +197,7 @@ static void drain(int fd, size_t total)
     ck_assert(!is_readable(fd));
 }
 
-START_TEST(who_does_not_read_stops_who_writes_and_nothing_is_lost)
+TEST(who_does_not_read_stops_who_writes_and_nothing_is_lost)
 {
     size_t total;
 
@@ -216,9 +206,8 @@ START_TEST(who_does_not_read_stops_who_writes_and_nothing_is_lost)
     ck_assert_uint_lt(total, 64 << 20);
     drain(callee, total);
 }
-END_TEST
 
-START_TEST(a_slow_line_holds_so_much_and_no_more)
+TEST(a_slow_line_holds_so_much_and_no_more)
 {
     size_t total;
 
@@ -229,9 +218,8 @@ START_TEST(a_slow_line_holds_so_much_and_no_more)
     heal(); /* What is under way keeps its time; nothing more to see here. */
     ck_assert(!is_readable(callee));
 }
-END_TEST
 
-START_TEST(a_slow_line_carries_much_unharmed)
+TEST(a_slow_line_carries_much_unharmed)
 {
     size_t total;
 
@@ -240,18 +228,16 @@ START_TEST(a_slow_line_carries_much_unharmed)
     total = fill(caller);
     drain(callee, total);
 }
-END_TEST
 
-START_TEST(a_broken_reader_is_noticed_behind_a_full_line)
+TEST(a_broken_reader_is_noticed_behind_a_full_line)
 {
     pair("m1");
     fill(caller);
     hang_up_hard(&callee);
     until(fabric_count(fabric) == 0);
 }
-END_TEST
 
-START_TEST(a_reset_on_order_hits_the_pairs_it_names)
+TEST(a_reset_on_order_hits_the_pairs_it_names)
 {
     bool pairs[36] = {false};
     int other;
@@ -266,9 +252,8 @@ START_TEST(a_reset_on_order_hits_the_pairs_it_names)
     until(fabric_count(fabric) == 1);
     close(other);
 }
-END_TEST
 
-START_TEST(a_dark_zone_is_silent_and_resets_when_it_is_back)
+TEST(a_dark_zone_is_silent_and_resets_when_it_is_back)
 {
     pair("m1");
     faults_set_dark(faults, 1, true);
@@ -282,28 +267,5 @@ START_TEST(a_dark_zone_is_silent_and_resets_when_it_is_back)
     fabric_refresh(fabric);
     hear_reset(caller);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("fabric_faults");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_cut_holds_everything_until_it_is_healed);
-    tcase_add_test(tc, a_cut_one_way_leaves_the_other);
-    tcase_add_test(tc, other_links_do_not_feel_a_cut);
-    tcase_add_test(tc, a_call_over_a_cut_line_is_answered_when_it_is_mended);
-    tcase_add_test(tc, a_caller_who_gives_up_on_a_cut_line_leaves_nothing);
-    tcase_add_test(tc, an_end_does_not_cross_a_cut);
-    tcase_add_test(tc, both_ends_gone_during_a_cut_leave_nothing);
-    tcase_add_test(tc, a_slow_line_delays_and_keeps_the_order);
-    tcase_add_test(tc, a_slow_line_is_slow_one_way);
-    tcase_add_test(tc, a_call_over_a_slow_line_takes_its_time);
-    tcase_add_test(tc, who_does_not_read_stops_who_writes_and_nothing_is_lost);
-    tcase_add_test(tc, a_slow_line_holds_so_much_and_no_more);
-    tcase_add_test(tc, a_slow_line_carries_much_unharmed);
-    tcase_add_test(tc, a_broken_reader_is_noticed_behind_a_full_line);
-    tcase_add_test(tc, a_reset_on_order_hits_the_pairs_it_names);
-    tcase_add_test(tc, a_dark_zone_is_silent_and_resets_when_it_is_back);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -29,7 +29,7 @@ static void fill(struct fact *fact, enum fact_kind kind)
         fact->call.object = fact->call.token = "x=y";
 }
 
-START_TEST(a_fact_is_read_back_as_it_was_printed)
+TEST(a_fact_is_read_back_as_it_was_printed, .rows = FACT_KINDS)
 {
     struct fact fact, again;
     char *line, *printed;
@@ -48,9 +48,8 @@ START_TEST(a_fact_is_read_back_as_it_was_printed)
     free(line);
     free(printed);
 }
-END_TEST
 
-START_TEST(a_line_is_readable)
+TEST(a_line_is_readable)
 {
     struct fact fact = {.at_us = 12345, .kind = FACT_DAMAGE, .node = 3};
     char *line;
@@ -60,7 +59,6 @@ START_TEST(a_line_is_readable)
     ck_assert_str_eq(line, "12345 DAMAGE 3 text=a%20b");
     free(line);
 }
-END_TEST
 
 static const char *const nonsense[] = {
     "",
@@ -82,7 +80,7 @@ static const char *const nonsense[] = {
     "12 DAMAGE 1 text=%00",
 };
 
-START_TEST(what_makes_no_sense_is_refused)
+TEST(what_makes_no_sense_is_refused, .rows = ROWS(nonsense))
 {
     struct fact fact = {.at_us = 99};
     char *line = mem_string(nonsense[_i]);
@@ -91,9 +89,8 @@ START_TEST(what_makes_no_sense_is_refused)
     ck_assert_uint_eq(fact.at_us, 99);
     free(line);
 }
-END_TEST
 
-START_TEST(records_stay_where_they_are)
+TEST(records_stay_where_they_are)
 {
     struct idmap map = {.size = sizeof(uint64_t)};
     uint64_t *first = idmap_make(&map, id_of_number(0));
@@ -114,17 +111,4 @@ START_TEST(records_stay_where_they_are)
     ck_assert(!fact_id_same(id_of_both(id_of_number(1), id_of_number(2)),
                             id_of_both(id_of_number(2), id_of_number(1))));
     idmap_fini(&map);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("fact");
-
-    tcase_add_loop_test(tc, a_fact_is_read_back_as_it_was_printed, 0, FACT_KINDS);
-    tcase_add_test(tc, a_line_is_readable);
-    tcase_add_loop_test(tc, what_makes_no_sense_is_refused, 0,
-                        (int)(sizeof nonsense / sizeof *nonsense));
-    tcase_add_test(tc, records_stay_where_they_are);
-    return run_cases("fact", tc);
 }

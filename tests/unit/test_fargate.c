@@ -18,18 +18,8 @@ static const struct {
     {NULL, "512", false},      {"256", NULL, false},      {"a", "512", false},
 };
 
-START_TEST(fargate_runs_tasks_of_its_sizes)
+TEST(fargate_runs_tasks_of_its_sizes, .rows = ROWS(sizes))
 {
     ck_assert_msg(fargate_runs(sizes[_i].cpu, sizes[_i].memory) == sizes[_i].runs, "%s %s",
                   sizes[_i].cpu, sizes[_i].memory);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("sizes");
-
-    tcase_add_loop_test(tcase, fargate_runs_tasks_of_its_sizes, 0,
-                        (int)(sizeof sizes / sizeof sizes[0]));
-    return run_cases("fargate", tcase);
 }

@@ -75,7 +75,7 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
     return remove(path);
 }
 
-START_TEST(deaths_for_want_of_memory_are_not_the_entry_s)
+TEST(deaths_for_want_of_memory_are_not_the_entry_s, .rows = ROWS(cases))
 {
     struct fatal_entry last = {0};
     struct fatal_note *note;
@@ -92,16 +92,12 @@ START_TEST(deaths_for_want_of_memory_are_not_the_entry_s)
     fatal_note_close(note);
     nftw(dir, remove_one, 8, FTW_DEPTH | FTW_PHYS);
 }
-END_TEST
 
-int main(void)
+/* A process that died in a test runs this program again. */
+static void exit_if_restarted(void)
 {
-    TCase *tc;
-
-    if (getenv("BEGINS_AGAIN")) /* In the place of one that died. */
-        return BEGAN_AGAIN;
-    tc = tcase_create("fatal_note");
-    tcase_add_loop_test(tc, deaths_for_want_of_memory_are_not_the_entry_s, 0,
-                        sizeof cases / sizeof *cases);
-    return run_cases("manager", tc);
+    if (getenv("BEGINS_AGAIN"))
+        exit(BEGAN_AGAIN);
 }
+
+SUITE(.prepare = exit_if_restarted);

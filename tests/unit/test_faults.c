@@ -68,7 +68,7 @@ static const struct {
     {"m1", "zone:x", false, FAULTS_UNKNOWN_B, "0000000"},
 };
 
-START_TEST(a_cut_falls_on_the_links_between)
+TEST(a_cut_falls_on_the_links_between, .rows = ROWS(cuts))
 {
     static const char *const pairs[][2] = {
         {"m1", "m2"}, {"m2", "m1"}, {"m1", "m3"}, {"m2", "m3"},
@@ -81,9 +81,8 @@ START_TEST(a_cut_falls_on_the_links_between)
         ck_assert_msg(line_of(pairs[i][0], pairs[i][1]).cut == (cuts[_i].cut[i] == '1'), "%s > %s",
                       pairs[i][0], pairs[i][1]);
 }
-END_TEST
 
-START_TEST(the_last_word_on_a_pair_decides)
+TEST(the_last_word_on_a_pair_decides)
 {
     ck_assert_int_eq(faults_cut(faults, both("m1", "*")), 0);
     ck_assert_int_eq(faults_heal(faults, both("m1", "m2")), 0);
@@ -93,9 +92,8 @@ START_TEST(the_last_word_on_a_pair_decides)
     ck_assert_int_eq(faults_cut(faults, both("m2", "m1")), 0);
     ck_assert(line_of("m1", "m2").cut);
 }
-END_TEST
 
-START_TEST(a_delay_and_a_cut_do_not_hide_each_other)
+TEST(a_delay_and_a_cut_do_not_hide_each_other)
 {
     ck_assert_int_eq(faults_delay(faults, both("m1", "m2"), 30, 5), 0);
     ck_assert_int_eq(faults_cut(faults, both("m1", "m2")), 0);
@@ -104,9 +102,8 @@ START_TEST(a_delay_and_a_cut_do_not_hide_each_other)
     ck_assert(line_of("m1", "m2").cut);
     ck_assert_uint_eq(described(), 2);
 }
-END_TEST
 
-START_TEST(what_is_healed_is_forgotten)
+TEST(what_is_healed_is_forgotten)
 {
     ck_assert_int_eq(faults_cut(faults, both("m1", "m2")), 0);
     ck_assert_int_eq(faults_delay(faults, both("m1", "m3"), 30, 0), 0);
@@ -115,18 +112,16 @@ START_TEST(what_is_healed_is_forgotten)
     ck_assert_uint_eq(described(), 0);
     ck_assert_uint_eq(line_of("m1", "m3").delay_us, 0);
 }
-END_TEST
 
-START_TEST(a_rule_said_again_replaces_itself)
+TEST(a_rule_said_again_replaces_itself)
 {
     for (unsigned i = 0; i < 3 * FAULTS_MAX; i++)
         ck_assert_int_eq(faults_delay(faults, both("m1", "m2"), i, 0), 0);
     ck_assert_uint_eq(described(), 1);
     ck_assert_uint_eq(line_of("m1", "m2").delay_us / 1000, 3 * FAULTS_MAX - 1);
 }
-END_TEST
 
-START_TEST(a_dark_zone_has_no_lines_and_no_heal_lights_it)
+TEST(a_dark_zone_has_no_lines_and_no_heal_lights_it)
 {
     json_t *all;
 
@@ -143,18 +138,5 @@ START_TEST(a_dark_zone_has_no_lines_and_no_heal_lights_it)
     faults_set_dark(faults, 1, false);
     ck_assert(!line_of("m1", "m2").cut);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("faults");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_cut_falls_on_the_links_between, 0, sizeof cuts / sizeof *cuts);
-    tcase_add_test(tc, the_last_word_on_a_pair_decides);
-    tcase_add_test(tc, a_delay_and_a_cut_do_not_hide_each_other);
-    tcase_add_test(tc, what_is_healed_is_forgotten);
-    tcase_add_test(tc, a_rule_said_again_replaces_itself);
-    tcase_add_test(tc, a_dark_zone_has_no_lines_and_no_heal_lights_it);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

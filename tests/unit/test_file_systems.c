@@ -84,12 +84,11 @@ static const struct {
     {"fsap-1=fs-1:/a,uid=1", "is not user=UID:GID"},
 };
 
-START_TEST(a_wrong_setting_names_its_mend)
+TEST(a_wrong_setting_names_its_mend, .rows = ROWS(wrong))
 {
     assert_has(add(wrong[_i].text), wrong[_i].piece);
     ck_assert_uint_eq(settings.count + settings.access_point_count, 0);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -104,14 +103,13 @@ static const struct {
     {"fs-1=/mnt,encrypted", true},
 };
 
-START_TEST(only_options_that_allow_nothing_else_count_as_encryption)
+TEST(only_options_that_allow_nothing_else_count_as_encryption, .rows = ROWS(transports))
 {
     ck_assert_pstr_eq(add(transports[_i].text), NULL);
     ck_assert_int_eq(settings.items[0].is_encrypted, transports[_i].is_encrypted);
 }
-END_TEST
 
-START_TEST(a_volume_is_what_the_settings_say)
+TEST(a_volume_is_what_the_settings_say)
 {
     ck_assert_pstr_eq(add("fs-1=/earlier,any-role"), NULL);
     ck_assert_pstr_eq(add(" fs-1 = files:/data , vers=4.2, start-timeout=9,"), NULL);
@@ -143,7 +141,6 @@ START_TEST(a_volume_is_what_the_settings_say)
     assert_has(resolve("'fileSystemId':'fs-1','authorizationConfig':{'accessPointId':'fsap-9'}"),
                "this worker has no fsap-9");
 }
-END_TEST
 
 /* Opens the root of `found`, or gives why not. */
 static char *open_root(void)
@@ -164,7 +161,7 @@ static unsigned mode_of(const char *name)
     return st.st_mode & 07777;
 }
 
-START_TEST(a_directory_is_made_once_and_finished_by_whoever_comes_next)
+TEST(a_directory_is_made_once_and_finished_by_whoever_comes_next)
 {
     scope(text_free) char *lab = mem_string(scratch_path("all"));
 
@@ -186,9 +183,8 @@ START_TEST(a_directory_is_made_once_and_finished_by_whoever_comes_next)
     assert_has(open_root(), "a symbolic link");
     ck_assert_int_eq(access(scratch_path("all/new"), F_OK), -1);
 }
-END_TEST
 
-START_TEST(an_empty_directory_is_no_file_system)
+TEST(an_empty_directory_is_no_file_system)
 {
     scope(text_free) char *setting = mem_format("fs-1=%s", scratch_path("mnt"));
 
@@ -197,9 +193,8 @@ START_TEST(an_empty_directory_is_no_file_system)
     ck_assert_pstr_eq(resolve("'fileSystemId':'fs-1'"), NULL);
     assert_has(open_root(), "nothing is mounted at");
 }
-END_TEST
 
-START_TEST(a_definition_needs_each_attribute_once)
+TEST(a_definition_needs_each_attribute_once)
 {
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(
         "{'volumes':[{'efsVolumeConfiguration':{'fileSystemId':'fs-1','transitEncryption':"
@@ -215,19 +210,5 @@ START_TEST(a_definition_needs_each_attribute_once)
     ck_assert_str_eq(needs.names[2], "cais.efs.fsap-1");
     message_free(&definition->base);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("file_systems");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_wrong_setting_names_its_mend, 0, (int)(sizeof wrong / sizeof *wrong));
-    tcase_add_loop_test(tc, only_options_that_allow_nothing_else_count_as_encryption, 0,
-                        (int)(sizeof transports / sizeof *transports));
-    tcase_add_test(tc, a_volume_is_what_the_settings_say);
-    tcase_add_test(tc, a_directory_is_made_once_and_finished_by_whoever_comes_next);
-    tcase_add_test(tc, an_empty_directory_is_no_file_system);
-    tcase_add_test(tc, a_definition_needs_each_attribute_once);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

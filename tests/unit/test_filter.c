@@ -91,7 +91,7 @@ static const char *address_in(const Supervise__Network *task, bool is_ipv6)
 
 /* ---- groups */
 
-START_TEST(a_group_lets_its_clients_in_and_no_other_neighbour)
+TEST(a_group_lets_its_clients_in_and_no_other_neighbour, .rows = 4)
 {
     bool is_ipv6 = _i / 2;
     Supervise__Network *db, *web, *stranger;
@@ -110,9 +110,8 @@ START_TEST(a_group_lets_its_clients_in_and_no_other_neighbour)
     ck_assert(is_dropped(stranger, address_in(db, is_ipv6), 5432));
     ck_assert(is_dropped(NULL, address_in(db, is_ipv6), 5432));
 }
-END_TEST
 
-START_TEST(answers_come_back_without_a_rule)
+TEST(answers_come_back_without_a_rule, .rows = 2)
 {
     Supervise__Network *db, *web;
     scope(file_close) int client = -1;
@@ -132,9 +131,8 @@ START_TEST(answers_come_back_without_a_rule)
     send_to(server, address_of(web), 4000);
     must_hear(client);
 }
-END_TEST
 
-START_TEST(a_rule_follows_the_members_of_other_workers)
+TEST(a_rule_follows_the_members_of_other_workers)
 {
     Supervise__Network *db, *web;
 
@@ -155,7 +153,6 @@ START_TEST(a_rule_follows_the_members_of_other_workers)
     publish_map();
     ck_assert(is_dropped(web, address_of(db), 5432));
 }
-END_TEST
 
 static long pages_of_children(void)
 {
@@ -166,7 +163,7 @@ static long pages_of_children(void)
 }
 
 /* nft takes 128 pages for each table that it reads. */
-START_TEST(a_change_does_not_read_the_tables_of_others)
+TEST(a_change_does_not_read_the_tables_of_others)
 {
     Supervise__Network *db = task_in(one, DB, NULL), *web = task_in(other, WEB, NULL);
     long before;
@@ -189,9 +186,8 @@ START_TEST(a_change_does_not_read_the_tables_of_others)
     ck_assert(is_dropped(web, address_of(db), 5432));
     run_script("seq -f 'delete table inet other%g' 200 | /usr/sbin/nft -f -", NULL);
 }
-END_TEST
 
-START_TEST(a_connection_outlasts_its_rule)
+TEST(a_connection_outlasts_its_rule, .rows = 4)
 {
     Supervise__Network *db, *web;
     struct sockaddr_storage at;
@@ -219,9 +215,8 @@ START_TEST(a_connection_outlasts_its_rule)
     ck_assert_int_eq(write(server, "x", 1), 1);
     must_hear(client);
 }
-END_TEST
 
-START_TEST(neighbours_are_routed_for_the_first_segment_alone)
+TEST(neighbours_are_routed_for_the_first_segment_alone)
 {
     Supervise__Network *db, *web;
 
@@ -236,9 +231,8 @@ START_TEST(neighbours_are_routed_for_the_first_segment_alone)
     ck_assert_reaches(web, address_of(db), 5432);
     ck_assert_prints("nstat --ignore --noupdate IpForwDatagrams | awk '/^Ip/ { print $2 }'", "1\n");
 }
-END_TEST
 
-START_TEST(the_gateway_answers_for_names_whatever_the_rules)
+TEST(the_gateway_answers_for_names_whatever_the_rules)
 {
     static Network__Acl nothing = NETWORK__ACL__INIT;
     Supervise__Network *task;
@@ -250,11 +244,10 @@ START_TEST(the_gateway_answers_for_names_whatever_the_rules)
     serve(NULL, "0.0.0.0", 53);
     ck_assert_reaches(task, gateway_of(task), 53);
 }
-END_TEST
 
 /* ---- ways round */
 
-START_TEST(broadcasts_and_link_local_addresses_lead_nowhere)
+TEST(broadcasts_and_link_local_addresses_lead_nowhere, .rows = 2)
 {
     Supervise__Network *db, *web;
     scope(file_close) int ear = -1;
@@ -284,9 +277,8 @@ START_TEST(broadcasts_and_link_local_addresses_lead_nowhere)
     send_to(mouth, address_of(db), 5432);
     must_hear(ear);
 }
-END_TEST
 
-START_TEST(a_task_cannot_pass_for_another)
+TEST(a_task_cannot_pass_for_another, .rows = 2)
 {
     Supervise__Network *db, *web, *liar;
     scope(text_free) char *take_address = NULL;
@@ -318,7 +310,6 @@ START_TEST(a_task_cannot_pass_for_another)
     ck_assert(is_dropped(db, address_of(web), 80));
     run_in(db, "test -z \"$(ip -4 neigh show nud reachable nud stale nud delay)\"");
 }
-END_TEST
 
 static void write_to(const char *path, const char *text)
 {
@@ -327,7 +318,7 @@ static void write_to(const char *path, const char *text)
     ck_assert_int_eq(write(fd, text, strlen(text)), (ssize_t)strlen(text));
 }
 
-START_TEST(in_a_user_namespace_br_netfilter_serves)
+TEST(in_a_user_namespace_br_netfilter_serves)
 {
     scope(text_free) char *lead_to_db = NULL;
     scope(file_close) int ear = -1;
@@ -359,11 +350,10 @@ START_TEST(in_a_user_namespace_br_netfilter_serves)
     send_to(mouth, "224.0.0.1", 5432);
     ck_assert(!becomes(ear, POLLIN, SILENCE_MS));
 }
-END_TEST
 
 /* ---- subnets */
 
-START_TEST(vpcs_are_apart)
+TEST(vpcs_are_apart, .rows = 2)
 {
     Supervise__Network *near, *nearby, *far, *plain;
 
@@ -381,9 +371,8 @@ START_TEST(vpcs_are_apart)
     ck_assert(is_dropped(plain, address_of(near), 80));
     ck_assert(is_dropped(near, address_of(plain), 80));
 }
-END_TEST
 
-START_TEST(a_private_subnet_needs_a_route_and_is_not_called)
+TEST(a_private_subnet_needs_a_route_and_is_not_called)
 {
     static Network__Route route = NETWORK__ROUTE__INIT, *routes[] = {&route};
     Supervise__Network outside, *task, *plain;
@@ -406,9 +395,8 @@ START_TEST(a_private_subnet_needs_a_route_and_is_not_called)
     ck_assert_reaches(&outside, address_of(plain), 80);
     ck_assert(is_dropped(&outside, address_of(task), 80));
 }
-END_TEST
 
-START_TEST(an_acl_wants_rules_for_answers_too)
+TEST(an_acl_wants_rules_for_answers_too, .rows = 2)
 {
     static Network__Acl acl = NETWORK__ACL__INIT;
     static struct rule_list in, out;
@@ -435,11 +423,10 @@ START_TEST(an_acl_wants_rules_for_answers_too)
     ck_assert_hears(web, address_of(db), 5432, address_of(web));
     ck_assert(is_dropped(web, address_of(db), 22));
 }
-END_TEST
 
 /* ---- machines */
 
-START_TEST(a_machine_and_its_containers_are_of_its_workers_groups)
+TEST(a_machine_and_its_containers_are_of_its_workers_groups, .rows = 2)
 {
     Supervise__Network *db, *own, *next;
 
@@ -462,9 +449,8 @@ START_TEST(a_machine_and_its_containers_are_of_its_workers_groups)
     publish_map();
     ck_assert(is_dropped(next, address_of(db), 5432));
 }
-END_TEST
 
-START_TEST(groups_of_a_worker_guard_its_tasks_ports_alone)
+TEST(groups_of_a_worker_guard_its_tasks_ports_alone, .rows = 2)
 {
     Supervise__Network *published, *caller;
 
@@ -493,9 +479,8 @@ START_TEST(groups_of_a_worker_guard_its_tasks_ports_alone)
     ck_assert_int_eq(down(one, 3), 0);
     ck_assert_reaches(NULL, "127.1.0.1", 8081);
 }
-END_TEST
 
-START_TEST(listeners_are_guarded_until_they_end)
+TEST(listeners_are_guarded_until_they_end)
 {
     Network__Attachment attachment = attachment_of(WEB, NULL);
     Network__Listener listener = NETWORK__LISTENER__INIT, *listeners[] = {&listener};
@@ -519,7 +504,6 @@ START_TEST(listeners_are_guarded_until_they_end)
     ck_assert_int_eq(filter_end_listeners(one, &problem), 0);
     ck_assert_prints("/usr/sbin/nft list tables", "");
 }
-END_TEST
 
 /* The first worker serves a load balancer of this attachment. guarded: the port, or 0. */
 static void balance(Network__Attachment *attachment, char *address, uint16_t port, uint16_t guarded)
@@ -542,7 +526,7 @@ static void balance(Network__Attachment *attachment, char *address, uint16_t por
     serve(NULL, address, port);
 }
 
-START_TEST(a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides)
+TEST(a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides, .rows = 2)
 {
     Network__Attachment attachment = attachment_of(DB, &subnets[NEAR]);
     const char *dir = _i ? other : one;
@@ -567,9 +551,8 @@ START_TEST(a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides)
     publish_map();
     ck_assert_reaches(web, "127.2.0.1", 443);
 }
-END_TEST
 
-START_TEST(an_unguarded_listener_is_called_from_a_private_subnet_and_a_container)
+TEST(an_unguarded_listener_is_called_from_a_private_subnet_and_a_container, .rows = 2)
 {
     Network__Attachment attachment = attachment_of(DEFAULT, &subnets[NEAR]);
     const char *dir = _i ? other : one;
@@ -578,9 +561,8 @@ START_TEST(an_unguarded_listener_is_called_from_a_private_subnet_and_a_container
     ck_assert_reaches(task_in(dir, WEB, &subnets[NEAR]), "127.2.0.1", 443);
     ck_assert_reaches(start((struct task_needs){.dir = dir, .mode = BRIDGE}), "127.2.0.1", 443);
 }
-END_TEST
 
-START_TEST(outbound_rules_count_for_a_listener_at_the_gateway)
+TEST(outbound_rules_count_for_a_listener_at_the_gateway)
 {
     Network__Attachment attachment = attachment_of(DEFAULT, NULL);
     Supervise__Network *web;
@@ -592,11 +574,10 @@ START_TEST(outbound_rules_count_for_a_listener_at_the_gateway)
     publish_map();
     ck_assert(is_dropped(web, gateway_of(web), 443));
 }
-END_TEST
 
 /* ---- life */
 
-START_TEST(nothing_is_made_where_everything_passes)
+TEST(nothing_is_made_where_everything_passes)
 {
     layout.n_subnets = 0;
     layout.n_groups = 1;
@@ -605,9 +586,8 @@ START_TEST(nothing_is_made_where_everything_passes)
     task_in(one, DEFAULT, NULL);
     ck_assert_prints("/usr/sbin/nft list tables | grep filter; true", "");
 }
-END_TEST
 
-START_TEST(a_task_of_the_first_release_is_in_the_default_group)
+TEST(a_task_of_the_first_release_is_in_the_default_group)
 {
     scope(place_free) struct place *place = NULL;
     Supervise__Network *old = start((struct task_needs){.dir = one, .mode = AWSVPC}), *fellow, *web;
@@ -625,9 +605,8 @@ START_TEST(a_task_of_the_first_release_is_in_the_default_group)
     ck_assert(is_dropped(old, address_of(web), 80));
     ck_assert(is_dropped(web, address_of(old), 80));
 }
-END_TEST
 
-START_TEST(rules_come_back_and_go_with_the_last_task)
+TEST(rules_come_back_and_go_with_the_last_task)
 {
     Supervise__Network *db = task_in(one, DB, NULL);
 
@@ -640,18 +619,16 @@ START_TEST(rules_come_back_and_go_with_the_last_task)
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(the_rules_of_a_worker_that_is_gone_are_swept)
+TEST(the_rules_of_a_worker_that_is_gone_are_swept)
 {
     task_in(one, DB, NULL);
     run_script("rm -r /run/one", NULL);
     ck_assert_int_eq(network_sweep(other), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(no_task_starts_unfiltered)
+TEST(no_task_starts_unfiltered)
 {
     const Network__Attachment attachment = attachment_of(DB, NULL);
     scope(text_free) char *unknown = NULL;
@@ -666,9 +643,8 @@ START_TEST(no_task_starts_unfiltered)
     ck_assert_ptr_nonnull(strstr(unable, "this worker has none"));
     task_in(one, DEFAULT, NULL);
 }
-END_TEST
 
-START_TEST(an_address_does_not_come_back_after_the_last_task)
+TEST(an_address_does_not_come_back_after_the_last_task)
 {
     uint32_t first = beginning(task_in(one, WEB, NULL), 32);
 
@@ -676,43 +652,25 @@ START_TEST(an_address_does_not_come_back_after_the_last_task)
     assert_clean();
     ck_assert_uint_gt(beginning(task_in(one, WEB, NULL), 32), first);
 }
-END_TEST
 
-int main(void)
+static void set_up_all(void)
 {
-    TCase *tc = tcase_create("filter");
-    scope(text_free) char *why_not = filter_impaired();
-
-    if (why_not) {
-        printf("skipped: %s\n", why_not);
-        return 77;
-    }
-    tcase_add_loop_test(tc, a_group_lets_its_clients_in_and_no_other_neighbour, 0, 4);
-    tcase_add_loop_test(tc, answers_come_back_without_a_rule, 0, 2);
-    tcase_add_test(tc, a_rule_follows_the_members_of_other_workers);
-    tcase_add_test(tc, a_change_does_not_read_the_tables_of_others);
-    tcase_add_loop_test(tc, a_connection_outlasts_its_rule, 0, 4);
-    tcase_add_test(tc, neighbours_are_routed_for_the_first_segment_alone);
-    tcase_add_test(tc, the_gateway_answers_for_names_whatever_the_rules);
-    tcase_add_loop_test(tc, broadcasts_and_link_local_addresses_lead_nowhere, 0, 2);
-    tcase_add_loop_test(tc, a_task_cannot_pass_for_another, 0, 2);
-    tcase_add_test(tc, in_a_user_namespace_br_netfilter_serves);
-    tcase_add_loop_test(tc, vpcs_are_apart, 0, 2);
-    tcase_add_test(tc, a_private_subnet_needs_a_route_and_is_not_called);
-    tcase_add_loop_test(tc, an_acl_wants_rules_for_answers_too, 0, 2);
-    tcase_add_loop_test(tc, a_machine_and_its_containers_are_of_its_workers_groups, 0, 2);
-    tcase_add_loop_test(tc, groups_of_a_worker_guard_its_tasks_ports_alone, 0, 2);
-    tcase_add_test(tc, listeners_are_guarded_until_they_end);
-    tcase_add_loop_test(tc, a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides, 0,
-                        2);
-    tcase_add_loop_test(tc, an_unguarded_listener_is_called_from_a_private_subnet_and_a_container,
-                        0, 2);
-    tcase_add_test(tc, outbound_rules_count_for_a_listener_at_the_gateway);
-    tcase_add_test(tc, nothing_is_made_where_everything_passes);
-    tcase_add_test(tc, a_task_of_the_first_release_is_in_the_default_group);
-    tcase_add_test(tc, rules_come_back_and_go_with_the_last_task);
-    tcase_add_test(tc, the_rules_of_a_worker_that_is_gone_are_swept);
-    tcase_add_test(tc, no_task_starts_unfiltered);
-    tcase_add_test(tc, an_address_does_not_come_back_after_the_last_task);
-    return run_networks_with(tc, "filter", filter_set_up, filter_tear_down);
+    set_up();
+    filter_set_up();
 }
+
+static void tear_down_all(void)
+{
+    filter_tear_down();
+    tear_down();
+}
+
+static const char *why_skipped(void)
+{
+    static char *why_not;
+
+    why_not = filter_impaired();
+    return why_not ? why_not : networks_missing();
+}
+
+SUITE(.set_up = set_up_all, .tear_down = tear_down_all, .skip = why_skipped);

@@ -63,7 +63,7 @@ static void finds(const char *flag, const char *holder)
     free(expected);
 }
 
-START_TEST(a_flag_wins_over_a_setting_and_a_setting_over_a_lab)
+TEST(a_flag_wins_over_a_setting_and_a_setting_over_a_lab)
 {
     finds(NULL, lab);
     setenv("CAIS_DIR", one, 1);
@@ -72,13 +72,5 @@ START_TEST(a_flag_wins_over_a_setting_and_a_setting_over_a_lab)
     setenv("CAIS_DIR", dir, 1); /* Where nobody answers, no other manager is meant either. */
     finds(NULL, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("find_manager");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_flag_wins_over_a_setting_and_a_setting_over_a_lab);
-    return run_cases("cli", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -41,7 +41,7 @@ static void expect(const char *text, uint64_t now_us)
     flow_advance(&flow, head.len);
 }
 
-START_TEST(a_good_line_is_straight_until_something_waits)
+TEST(a_good_line_is_straight_until_something_waits)
 {
     ck_assert(flow_is_straight(&flow));
     enter("ab", 10);
@@ -52,9 +52,8 @@ START_TEST(a_good_line_is_straight_until_something_waits)
     ck_assert(flow_is_straight(&flow));
     ck_assert_uint_eq(flow_next_us(&flow), UINT64_MAX);
 }
-END_TEST
 
-START_TEST(a_delay_holds_each_for_its_time)
+TEST(a_delay_holds_each_for_its_time)
 {
     flow.line.delay_us = 30;
     enter("a", 100);
@@ -65,9 +64,8 @@ START_TEST(a_delay_holds_each_for_its_time)
     ck_assert_uint_eq(flow_head(&flow, 139).len, 0);
     expect("b", 140);
 }
-END_TEST
 
-START_TEST(jitter_stays_in_bounds_and_never_overtakes)
+TEST(jitter_stays_in_bounds_and_never_overtakes)
 {
     uint64_t last = 0;
 
@@ -80,9 +78,8 @@ START_TEST(jitter_stays_in_bounds_and_never_overtakes)
         last = flow.due_us;
     }
 }
-END_TEST
 
-START_TEST(what_is_under_way_keeps_its_time_when_the_line_is_mended)
+TEST(what_is_under_way_keeps_its_time_when_the_line_is_mended)
 {
     flow.line.delay_us = 50;
     enter("slow", 0);
@@ -92,9 +89,8 @@ START_TEST(what_is_under_way_keeps_its_time_when_the_line_is_mended)
     expect("slow", 50);
     expect("quick", 50);
 }
-END_TEST
 
-START_TEST(a_cut_holds_bytes_and_ends)
+TEST(a_cut_holds_bytes_and_ends)
 {
     enter("a", 0);
     flow_finish(&flow, END_EOF, at(0));
@@ -107,9 +103,8 @@ START_TEST(a_cut_holds_bytes_and_ends)
     expect("a", 1000);
     ck_assert_int_eq(flow_end_due(&flow, 1000), END_EOF);
 }
-END_TEST
 
-START_TEST(a_reset_waits_its_time_and_for_no_reader)
+TEST(a_reset_waits_its_time_and_for_no_reader)
 {
     flow.line.delay_us = 20;
     enter("unread", 0);
@@ -119,9 +114,8 @@ START_TEST(a_reset_waits_its_time_and_for_no_reader)
     ck_assert_uint_eq(flow_next_us(&flow), 25);
     ck_assert_int_eq(flow_end_due(&flow, 25), END_RESET);
 }
-END_TEST
 
-START_TEST(a_line_takes_so_much_and_nothing_after_the_end)
+TEST(a_line_takes_so_much_and_nothing_after_the_end)
 {
     static const uint8_t much[1 << 20];
 
@@ -135,9 +129,8 @@ START_TEST(a_line_takes_so_much_and_nothing_after_the_end)
     flow_finish(&flow, END_EOF, at(0));
     ck_assert(!flow_accepts(&flow));
 }
-END_TEST
 
-START_TEST(what_a_gone_receiver_was_sent_is_lost)
+TEST(what_a_gone_receiver_was_sent_is_lost)
 {
     enter("a", 0);
     flow_lose(&flow);
@@ -147,9 +140,8 @@ START_TEST(what_a_gone_receiver_was_sent_is_lost)
     ck_assert_int_eq(flow_end_due(&flow, 0), END_NONE);
     ck_assert(!flow_accepts(&flow));
 }
-END_TEST
 
-START_TEST(flows_share_a_narrow_line_and_little_waits_for_it)
+TEST(flows_share_a_narrow_line_and_little_waits_for_it)
 {
     static const uint8_t packet[1448];
     struct line narrow = {.delay_us = 5, .rate_bps = 8000};
@@ -164,9 +156,8 @@ START_TEST(flows_share_a_narrow_line_and_little_waits_for_it)
     ck_assert_uint_eq(flow_next_us(&flow), 1450 * 1000 + 5);
     flow_fini(&other);
 }
-END_TEST
 
-START_TEST(nothing_waits_for_a_narrow_line_that_is_healed)
+TEST(nothing_waits_for_a_narrow_line_that_is_healed)
 {
     busy_us = 600 * UINT64_C(1000000); /* Other flows have booked it. */
     flow_set_line(&flow, (struct line){.delay_us = 5, .rate_bps = 8000}, 0);
@@ -178,9 +169,8 @@ START_TEST(nothing_waits_for_a_narrow_line_that_is_healed)
     expect("a", 105);
     expect("b", 111);
 }
-END_TEST
 
-START_TEST(a_lost_packet_comes_again_later_and_later)
+TEST(a_lost_packet_comes_again_later_and_later)
 {
     unsigned counts[3] = {0}; /* Of those that were lost never, once, twice. */
 
@@ -197,23 +187,5 @@ START_TEST(a_lost_packet_comes_again_later_and_later)
     flow_set_line(&flow, (struct line){.loss_ppm = LINE_LOSS_ALL}, 0);
     ck_assert(!flow_accepts(&flow));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("flow");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_good_line_is_straight_until_something_waits);
-    tcase_add_test(tc, a_delay_holds_each_for_its_time);
-    tcase_add_test(tc, jitter_stays_in_bounds_and_never_overtakes);
-    tcase_add_test(tc, what_is_under_way_keeps_its_time_when_the_line_is_mended);
-    tcase_add_test(tc, a_cut_holds_bytes_and_ends);
-    tcase_add_test(tc, a_reset_waits_its_time_and_for_no_reader);
-    tcase_add_test(tc, a_line_takes_so_much_and_nothing_after_the_end);
-    tcase_add_test(tc, what_a_gone_receiver_was_sent_is_lost);
-    tcase_add_test(tc, flows_share_a_narrow_line_and_little_waits_for_it);
-    tcase_add_test(tc, nothing_waits_for_a_narrow_line_that_is_healed);
-    tcase_add_test(tc, a_lost_packet_comes_again_later_and_later);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -28,7 +28,7 @@ static void check_linked(void)
     message_free(copy);
 }
 
-START_TEST(what_was_given_back_comes_again)
+TEST(what_was_given_back_comes_again)
 {
     struct footprint *footprint = footprint_new();
     unsigned long before_kib = memory_kib(getpid(), "Rss");
@@ -42,9 +42,8 @@ START_TEST(what_was_given_back_comes_again)
     footprint_free(footprint);
     check_linked();
 }
-END_TEST
 
-START_TEST(what_the_linker_wrote_is_nobodys_own)
+TEST(what_the_linker_wrote_is_nobodys_own)
 {
     unsigned long before_kib = memory_kib(getpid(), "Anonymous");
     struct footprint *footprint = footprint_new();
@@ -52,11 +51,10 @@ START_TEST(what_the_linker_wrote_is_nobodys_own)
     ck_assert_uint_lt(memory_kib(getpid(), "Anonymous") + 100, before_kib);
     footprint_free(footprint);
 }
-END_TEST
 
 static volatile int changed[4096] = {1, 2}; /* Several pages. */
 
-START_TEST(what_is_written_later_stays)
+TEST(what_is_written_later_stays)
 {
     struct footprint *footprint;
     pid_t child;
@@ -80,9 +78,8 @@ START_TEST(what_is_written_later_stays)
     ck_assert_int_eq(changed[1], 20);
     footprint_free(footprint);
 }
-END_TEST
 
-START_TEST(it_waits_as_poll_does)
+TEST(it_waits_as_poll_does)
 {
     struct footprint *footprint = footprint_new();
     int ends[2];
@@ -95,16 +92,4 @@ START_TEST(it_waits_as_poll_does)
     ck_assert_int_eq(footprint_poll(footprint, &waiting, 1, -1), 1);
     ck_assert_int_eq(waiting.revents, POLLIN);
     footprint_free(footprint);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("footprint");
-
-    tcase_add_test(tc, what_was_given_back_comes_again);
-    tcase_add_test(tc, what_the_linker_wrote_is_nobodys_own);
-    tcase_add_test(tc, what_is_written_later_stays);
-    tcase_add_test(tc, it_waits_as_poll_does);
-    return run_cases("worker", tc);
 }

@@ -84,16 +84,15 @@ static const struct {
     {&ecs__health_check__descriptor, "command=a&unknown.member.1=b", "Expected list at command"},
 };
 
-START_TEST(a_form_is_read_as_the_message_that_it_means)
+TEST(a_form_is_read_as_the_message_that_it_means, .rows = ROWS(rows))
 {
     char *json = read(rows[_i].type, rows[_i].form);
 
     ck_assert_str_eq(json, rows[_i].json);
     free(json);
 }
-END_TEST
 
-START_TEST(a_map_is_in_entries)
+TEST(a_map_is_in_entries)
 {
     char *json = read(&ecs__log_configuration__descriptor,
                       "logDriver=journald&options.entry.1.key=tag&options.entry.1.value=web&"
@@ -103,9 +102,8 @@ START_TEST(a_map_is_in_entries)
                      "{\"logDriver\":\"journald\",\"options\":{\"tag\":\"web\",\"labels\":\"\"}}");
     free(json);
 }
-END_TEST
 
-START_TEST(a_value_is_found_by_its_name)
+TEST(a_value_is_found_by_its_name)
 {
     char *action = form_value(bytes_of("Version=2&MyAction=no&Action=Get%20it&x"), "Action");
 
@@ -113,16 +111,4 @@ START_TEST(a_value_is_found_by_its_name)
     free(action);
     ck_assert_ptr_null(form_value(bytes_of("Version=2"), "Action"));
     ck_assert_ptr_null(form_value((struct bytes){0}, "Action"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("form");
-
-    tcase_add_loop_test(tc, a_form_is_read_as_the_message_that_it_means, 0,
-                        (int)(sizeof rows / sizeof *rows));
-    tcase_add_test(tc, a_map_is_in_entries);
-    tcase_add_test(tc, a_value_is_found_by_its_name);
-    return run_cases("proto", tc);
 }

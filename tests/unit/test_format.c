@@ -28,7 +28,7 @@ static void check_as_libc(const char *format, ...)
     }
 }
 
-START_TEST(texts_are_what_the_c_library_makes)
+TEST(texts_are_what_the_c_library_makes)
 {
     check_as_libc("%s", "");
     check_as_libc("nothing to fill in");
@@ -36,9 +36,8 @@ START_TEST(texts_are_what_the_c_library_makes)
     check_as_libc("%u%u %u", 0u, 10u, UINT_MAX);
     check_as_libc("%s is %d%% of %5s, %.*s", "this", -3, "it", 2, "cut");
 }
-END_TEST
 
-START_TEST(long_texts_are_whole)
+TEST(long_texts_are_whole)
 {
     char text[2 * FORMAT_SHORT_BYTES] = "";
 
@@ -54,9 +53,8 @@ START_TEST(long_texts_are_whole)
         ck_assert_str_eq(buffer_text(&buffer), joined);
     }
 }
-END_TEST
 
-START_TEST(a_buffer_may_be_appended_to_itself)
+TEST(a_buffer_may_be_appended_to_itself)
 {
     scope(buffer_fini) struct buffer buffer = {0};
 
@@ -64,15 +62,4 @@ START_TEST(a_buffer_may_be_appended_to_itself)
     for (int i = 0; i < 12; i++)
         buffer_append_format(&buffer, "%s", buffer_text(&buffer));
     ck_assert_uint_eq(strspn(buffer_text(&buffer), "x"), 1 << 12);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("format");
-
-    tcase_add_test(tc, texts_are_what_the_c_library_makes);
-    tcase_add_test(tc, long_texts_are_whole);
-    tcase_add_test(tc, a_buffer_may_be_appended_to_itself);
-    return run_cases("proto", tc);
 }

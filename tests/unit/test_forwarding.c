@@ -92,7 +92,7 @@ static int outcome(void)
     return code;
 }
 
-START_TEST(ids_and_ports_differ)
+TEST(ids_and_ports_differ)
 {
     struct heard before = {0};
     int ids = 0, ports = 0;
@@ -110,9 +110,8 @@ START_TEST(ids_and_ports_differ)
     ck_assert_int_gt(ids, 15);
     ck_assert_int_gt(ports, 15);
 }
-END_TEST
 
-START_TEST(answers_to_other_questions_are_passed_over)
+TEST(answers_to_other_questions_are_passed_over)
 {
     struct heard heard, other_id, other_name;
 
@@ -125,18 +124,16 @@ START_TEST(answers_to_other_questions_are_passed_over)
     say(heard, DNS_NXDOMAIN);
     ck_assert_int_eq(outcome(), DNS_NXDOMAIN);
 }
-END_TEST
 
-START_TEST(a_failure_is_told_when_all_have_failed)
+TEST(a_failure_is_told_when_all_have_failed)
 {
     begin();
     say(hear(), DNS_SERVFAIL);
     say(hear(), DNS_REFUSED);
     ck_assert_int_eq(outcome(), DNS_REFUSED);
 }
-END_TEST
 
-START_TEST(a_silent_server_is_asked_last_next_time)
+TEST(a_silent_server_is_asked_last_next_time)
 {
     begin();
     ck_assert_int_eq(hear().server, 0);
@@ -146,9 +143,8 @@ START_TEST(a_silent_server_is_asked_last_next_time)
     ck_assert_int_eq(hear().server, 1);
     request.cancel(request.work);
 }
-END_TEST
 
-START_TEST(a_slow_server_is_still_heard_when_the_next_has_failed)
+TEST(a_slow_server_is_still_heard_when_the_next_has_failed)
 {
     struct heard slow;
 
@@ -159,17 +155,5 @@ START_TEST(a_slow_server_is_still_heard_when_the_next_has_failed)
     say(slow, DNS_NOERROR);
     ck_assert_int_eq(outcome(), DNS_NOERROR);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("forwarding");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, ids_and_ports_differ);
-    tcase_add_test(tc, answers_to_other_questions_are_passed_over);
-    tcase_add_test(tc, a_failure_is_told_when_all_have_failed);
-    tcase_add_test(tc, a_silent_server_is_asked_last_next_time);
-    tcase_add_test(tc, a_slow_server_is_still_heard_when_the_next_has_failed);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -22,7 +22,7 @@ static void expect(struct frame_reader *reader, const char *message)
     ck_assert_mem_eq(got.base, message, got.len);
 }
 
-START_TEST(messages_come_out_as_they_went_in)
+TEST(messages_come_out_as_they_went_in)
 {
     scope(buffer_fini) struct buffer sent = {0};
     scope(frame_reader_fini) struct frame_reader reader = {0};
@@ -37,9 +37,8 @@ START_TEST(messages_come_out_as_they_went_in)
     expect(&reader, "three");
     ck_assert_int_eq(frame_next(&reader, &got), FRAME_PARTIAL);
 }
-END_TEST
 
-START_TEST(bytes_may_be_cut_anywhere)
+TEST(bytes_may_be_cut_anywhere)
 {
     scope(buffer_fini) struct buffer sent = {0};
 
@@ -67,9 +66,8 @@ START_TEST(bytes_may_be_cut_anywhere)
         }
     }
 }
-END_TEST
 
-START_TEST(the_largest_frame_passes_and_one_more_byte_does_not)
+TEST(the_largest_frame_passes_and_one_more_byte_does_not)
 {
     scope(frame_reader_fini) struct frame_reader reader = {0};
     scope(buffer_fini) struct buffer sent = {0};
@@ -86,9 +84,8 @@ START_TEST(the_largest_frame_passes_and_one_more_byte_does_not)
     ck_assert_int_eq(frame_next(&reader, &got), -EMSGSIZE);
     ck_assert_int_eq(frame_next(&reader, &got), -EMSGSIZE);
 }
-END_TEST
 
-START_TEST(a_claimed_length_costs_nothing_until_its_bytes_come)
+TEST(a_claimed_length_costs_nothing_until_its_bytes_come)
 {
     scope(frame_reader_fini) struct frame_reader reader = {0};
     uint8_t head[FRAME_HEAD];
@@ -98,16 +95,4 @@ START_TEST(a_claimed_length_costs_nothing_until_its_bytes_come)
     frame_feed(&reader, (struct bytes){head, sizeof head});
     ck_assert_int_eq(frame_next(&reader, &got), FRAME_PARTIAL);
     ck_assert_uint_lt(reader.pending.cap, 4096);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("frame");
-
-    tcase_add_test(tc, messages_come_out_as_they_went_in);
-    tcase_add_test(tc, bytes_may_be_cut_anywhere);
-    tcase_add_test(tc, the_largest_frame_passes_and_one_more_byte_does_not);
-    tcase_add_test(tc, a_claimed_length_costs_nothing_until_its_bytes_come);
-    return run_cases("net", tc);
 }

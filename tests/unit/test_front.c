@@ -178,7 +178,7 @@ static void hear_reset(int fd)
     ck_assert_int_eq(errno, ECONNRESET);
 }
 
-START_TEST(clients_reach_the_leader)
+TEST(clients_reach_the_leader)
 {
     int fd = dial();
 
@@ -189,9 +189,8 @@ START_TEST(clients_reach_the_leader)
     hear(fd, "m1");
     close(fd);
 }
-END_TEST
 
-START_TEST(of_two_who_say_they_lead_the_later_term_does)
+TEST(of_two_who_say_they_lead_the_later_term_does)
 {
     set_role(2, "leader", 3, 6);
     loop_until(front_leader(front) == 2);
@@ -199,9 +198,8 @@ START_TEST(of_two_who_say_they_lead_the_later_term_does)
     loop_until(front_health(front, 1)->term == 4);
     ck_assert_int_eq(front_leader(front), 2);
 }
-END_TEST
 
-START_TEST(an_election_beside_a_leader_does_not_give_it_a_later_term)
+TEST(an_election_beside_a_leader_does_not_give_it_a_later_term)
 {
     set_role(0, "leader", 1, 5);
     set_role(1, "candidate", 0, 6);
@@ -211,9 +209,8 @@ START_TEST(an_election_beside_a_leader_does_not_give_it_a_later_term)
     loop_until(front_leader(front) == FRONT_NONE);
     ck_assert_uint_eq(front_term(front), 6);
 }
-END_TEST
 
-START_TEST(a_leader_that_is_not_ready_is_none)
+TEST(a_leader_that_is_not_ready_is_none)
 {
     managers[0].ready = false;
     loop_until(front_health(front, 0)->answering && front_leader(front) == FRONT_NONE);
@@ -221,9 +218,8 @@ START_TEST(a_leader_that_is_not_ready_is_none)
     managers[0].ready = true;
     loop_until(front_leader(front) == 0);
 }
-END_TEST
 
-START_TEST(a_dead_managers_connections_are_reset_and_the_next_waits_for_a_leader)
+TEST(a_dead_managers_connections_are_reset_and_the_next_waits_for_a_leader)
 {
     int fd = dial(), next;
 
@@ -241,9 +237,8 @@ START_TEST(a_dead_managers_connections_are_reset_and_the_next_waits_for_a_leader
     close(fd);
     close(next);
 }
-END_TEST
 
-START_TEST(a_silent_manager_loses_its_connections)
+TEST(a_silent_manager_loses_its_connections)
 {
     int fd = dial();
 
@@ -257,9 +252,8 @@ START_TEST(a_silent_manager_loses_its_connections)
     loop_until(front_leader(front) == 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(without_a_leader_for_long_whoever_answers_will_do)
+TEST(without_a_leader_for_long_whoever_answers_will_do)
 {
     int fd;
 
@@ -273,9 +267,8 @@ START_TEST(without_a_leader_for_long_whoever_answers_will_do)
     hear(fd, "m3");
     close(fd);
 }
-END_TEST
 
-START_TEST(when_nobody_answers_that_is_said_as_ecs_would)
+TEST(when_nobody_answers_that_is_said_as_ecs_would)
 {
     char text[1024] = "";
     size_t len = 0;
@@ -298,9 +291,8 @@ START_TEST(when_nobody_answers_that_is_said_as_ecs_would)
                       strtoul(strstr(text, "Content-Length: ") + 16, NULL, 10));
     close(fd);
 }
-END_TEST
 
-START_TEST(a_manager_that_is_cut_off_loses_connections_that_rest)
+TEST(a_manager_that_is_cut_off_loses_connections_that_rest)
 {
     int fd = dial();
 
@@ -311,7 +303,6 @@ START_TEST(a_manager_that_is_cut_off_loses_connections_that_rest)
     hear_reset(fd);
     close(fd);
 }
-END_TEST
 
 static const struct {
     const char *why, *body;
@@ -327,7 +318,7 @@ static const struct {
     {"nothing", "", false},
 };
 
-START_TEST(what_a_manager_says_is_read_or_refused)
+TEST(what_a_manager_says_is_read_or_refused, .in = "probe", .rows = ROWS(bodies))
 {
     struct health health = {.term = 99};
 
@@ -336,25 +327,6 @@ START_TEST(what_a_manager_says_is_read_or_refused)
     ck_assert(health.answering == bodies[_i].whole);
     ck_assert(bodies[_i].whole || health.term == 99);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("front");
-    TCase *probe = tcase_create("probe");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_set_timeout(tc, 20);
-    tcase_add_test(tc, clients_reach_the_leader);
-    tcase_add_test(tc, of_two_who_say_they_lead_the_later_term_does);
-    tcase_add_test(tc, an_election_beside_a_leader_does_not_give_it_a_later_term);
-    tcase_add_test(tc, a_leader_that_is_not_ready_is_none);
-    tcase_add_test(tc, a_dead_managers_connections_are_reset_and_the_next_waits_for_a_leader);
-    tcase_add_test(tc, a_silent_manager_loses_its_connections);
-    tcase_add_test(tc, without_a_leader_for_long_whoever_answers_will_do);
-    tcase_add_test(tc, when_nobody_answers_that_is_said_as_ecs_would);
-    tcase_add_test(tc, a_manager_that_is_cut_off_loses_connections_that_rest);
-    tcase_add_loop_test(probe, what_a_manager_says_is_read_or_refused, 0,
-                        sizeof bodies / sizeof *bodies);
-    return run_cases("lab", tc, probe);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .timeout_s = 20);
+CASE("probe");

@@ -111,7 +111,7 @@ static void check(uint32_t *gpus, size_t count, const char *where, const char *e
     json_decref(config);
 }
 
-START_TEST(a_container_has_what_its_gpus_need)
+TEST(a_container_has_what_its_gpus_need)
 {
     uint32_t first[] = {0}, both[] = {0, 1};
 
@@ -132,23 +132,20 @@ START_TEST(a_container_has_what_its_gpus_need)
           "[{\"access\":\"rwm\",\"allow\":true,\"major\":1,\"minor\":3,\"type\":\"c\"},"
           "{\"access\":\"rw\",\"allow\":true,\"major\":1,\"minor\":7,\"type\":\"c\"}]");
 }
-END_TEST
 
-START_TEST(who_asks_for_none_has_none)
+TEST(who_asks_for_none_has_none)
 {
     keep("nvidia.yaml", nvidia);
     check(NULL, 0, "linux", "{\"resources\":{\"devices\":[]}}");
 }
-END_TEST
 
-START_TEST(devices_without_numbers_are_taken_in_their_order)
+TEST(devices_without_numbers_are_taken_in_their_order)
 {
     uint32_t second[] = {1};
 
     keep("others.json", others);
     check(second, 1, "process.env", "[\"NVIDIA_VISIBLE_DEVICES=0,1\",\"CARD=b\"]");
 }
-END_TEST
 
 static const struct {
     const char *file, *text;
@@ -164,7 +161,7 @@ static const struct {
      0, "device /dev/none: No such file"},
 };
 
-START_TEST(what_is_missing_is_named)
+TEST(what_is_missing_is_named, .rows = ROWS(problems))
 {
     uint32_t gpu = problems[_i].gpu;
     char *problem = NULL;
@@ -176,16 +173,5 @@ START_TEST(what_is_missing_is_named)
                   problem);
     free(problem);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("gpus");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_container_has_what_its_gpus_need);
-    tcase_add_test(tc, who_asks_for_none_has_none);
-    tcase_add_test(tc, devices_without_numbers_are_taken_in_their_order);
-    tcase_add_loop_test(tc, what_is_missing_is_named, 0, sizeof problems / sizeof *problems);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

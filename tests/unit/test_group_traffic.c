@@ -33,7 +33,7 @@ static double rate_at(uint64_t now_ms)
     return rate;
 }
 
-START_TEST(all_nodes_count)
+TEST(all_nodes_count)
 {
     tell_requests("a", GROUP, 1000, 1000); /* Another leader had these. */
     tell_requests("b", GROUP, 0, 1000);
@@ -47,9 +47,8 @@ START_TEST(all_nodes_count)
     ck_assert_uint_eq(group_traffic_sums(traffic, GROUP).answers[0], 33);
     ck_assert_uint_eq(group_traffic_sums(traffic, GROUP + 1).requests, 0);
 }
-END_TEST
 
-START_TEST(a_rate_is_of_a_whole_span_however_often_a_node_calls)
+TEST(a_rate_is_of_a_whole_span_however_often_a_node_calls)
 {
     tell_requests("a", GROUP, 0, 1000);
     tell_requests("a", GROUP, 100, 2000);
@@ -62,9 +61,8 @@ START_TEST(a_rate_is_of_a_whole_span_however_often_a_node_calls)
     tell_requests("a", GROUP, 900, 8000);
     ck_assert_double_eq(rate_at(8000), 16000);
 }
-END_TEST
 
-START_TEST(a_node_that_begins_anew_makes_no_jump)
+TEST(a_node_that_begins_anew_makes_no_jump)
 {
     tell_requests("a", GROUP, 100000, 1000);
     tell_requests("a", GROUP, 100300, 4000);
@@ -79,9 +77,8 @@ START_TEST(a_node_that_begins_anew_makes_no_jump)
     tell_requests("a", GROUP, 630, 3500);
     ck_assert_double_eq(rate_at(3500), 6000);
 }
-END_TEST
 
-START_TEST(a_node_that_is_silent_gets_no_requests)
+TEST(a_node_that_is_silent_gets_no_requests)
 {
     tell_requests("a", GROUP, 0, 1000);
     tell_requests("a", GROUP, 30, 4000);
@@ -91,9 +88,8 @@ START_TEST(a_node_that_is_silent_gets_no_requests)
     tell_requests("b", GROUP + 1, 0, 4001 + TRAFFIC_KEPT_MS);
     ck_assert_uint_eq(total(), 0);
 }
-END_TEST
 
-START_TEST(who_leads_no_more_forgets)
+TEST(who_leads_no_more_forgets)
 {
     tell_requests("a", GROUP, 0, 1000);
     tell_requests("a", GROUP, 30, 4000);
@@ -101,7 +97,6 @@ START_TEST(who_leads_no_more_forgets)
     ck_assert_uint_eq(total(), 0);
     ck_assert_double_eq(rate_at(4000), -1);
 }
-END_TEST
 
 /* ---- /metrics */
 
@@ -163,7 +158,7 @@ static const char *const lines[] = {
     "\ncais_target_group_responses_total" LABELS ",code=\"5xx\"} 0\n",
 };
 
-START_TEST(metrics_are_of_target_groups_at_load_balancers)
+TEST(metrics_are_of_target_groups_at_load_balancers)
 {
     scope(buffer_fini) struct buffer text = {0};
 
@@ -178,18 +173,5 @@ START_TEST(metrics_are_of_target_groups_at_load_balancers)
         ck_assert_msg(strstr(buffer_text(&text), lines[i]), "%s is not in\n%s", lines[i],
                       buffer_text(&text));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("group_traffic");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, all_nodes_count);
-    tcase_add_test(tc, a_rate_is_of_a_whole_span_however_often_a_node_calls);
-    tcase_add_test(tc, a_node_that_begins_anew_makes_no_jump);
-    tcase_add_test(tc, a_node_that_is_silent_gets_no_requests);
-    tcase_add_test(tc, who_leads_no_more_forgets);
-    tcase_add_test(tc, metrics_are_of_target_groups_at_load_balancers);
-    return run_cases("manager", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -35,7 +35,7 @@ static const struct {
     {"1s", false, 0},
 };
 
-START_TEST(a_timeout_is_read_or_refused)
+TEST(a_timeout_is_read_or_refused, .rows = ROWS(timeouts))
 {
     uint64_t ms = 0;
     bool is_one = grpc_timeout_parse(text(timeouts[_i].text), &ms);
@@ -43,9 +43,8 @@ START_TEST(a_timeout_is_read_or_refused)
     ck_assert_msg(is_one == timeouts[_i].is_one, "%s", timeouts[_i].text);
     ck_assert_uint_eq(ms, timeouts[_i].ms);
 }
-END_TEST
 
-START_TEST(a_timeout_sent_is_never_shorter_than_asked)
+TEST(a_timeout_sent_is_never_shorter_than_asked)
 {
     const uint64_t asked[] = {1, 999, 1000, 99999999, 100000000, 123456789, 3000000000};
     char sent[GRPC_TIMEOUT_TEXT];
@@ -60,7 +59,6 @@ START_TEST(a_timeout_sent_is_never_shorter_than_asked)
     grpc_timeout_format(UINT64_MAX, sent);
     ck_assert_str_eq(sent, "99999999S");
 }
-END_TEST
 
 static const struct {
     const char *plain;
@@ -73,7 +71,7 @@ static const struct {
     {"caf\xc3\xa9", "caf%C3%A9"},
 };
 
-START_TEST(a_text_survives_the_wire)
+TEST(a_text_survives_the_wire, .rows = ROWS(texts))
 {
     scope(buffer_fini) struct buffer wire = {0}, plain = {0};
 
@@ -82,9 +80,8 @@ START_TEST(a_text_survives_the_wire)
     grpc_text_decode(&plain, text(texts[_i].wire));
     ck_assert_str_eq(buffer_text(&plain), texts[_i].plain);
 }
-END_TEST
 
-START_TEST(a_broken_text_is_taken_as_it_is_and_cut)
+TEST(a_broken_text_is_taken_as_it_is_and_cut)
 {
     scope(buffer_fini) struct buffer plain = {0}, large = {0};
     static char wire[3 * GRPC_TEXT_MAX];
@@ -95,9 +92,8 @@ START_TEST(a_broken_text_is_taken_as_it_is_and_cut)
     grpc_text_decode(&large, (struct bytes){wire, sizeof wire});
     ck_assert_uint_eq(large.len, GRPC_TEXT_MAX);
 }
-END_TEST
 
-START_TEST(content_types)
+TEST(content_types)
 {
     ck_assert(grpc_content_type_is_ours(text("application/grpc")));
     ck_assert(grpc_content_type_is_ours(text("application/grpc+proto")));
@@ -107,9 +103,8 @@ START_TEST(content_types)
     ck_assert(!grpc_content_type_is_ours(text("application/json")));
     ck_assert(!grpc_content_type_is_ours(text("")));
 }
-END_TEST
 
-START_TEST(statuses)
+TEST(statuses)
 {
     ck_assert_str_eq(grpc_status_name(GRPC_UNAVAILABLE), "UNAVAILABLE");
     ck_assert_str_eq(grpc_status_name(99), "UNKNOWN");
@@ -122,9 +117,8 @@ START_TEST(statuses)
     ck_assert_int_eq(grpc_status_from_http(404), GRPC_UNIMPLEMENTED);
     ck_assert_int_eq(grpc_status_from_http(0), GRPC_UNKNOWN);
 }
-END_TEST
 
-START_TEST(a_message_may_be_cut_anywhere)
+TEST(a_message_may_be_cut_anywhere)
 {
     scope(buffer_fini) struct buffer sent = {0};
 
@@ -142,9 +136,8 @@ START_TEST(a_message_may_be_cut_anywhere)
         ck_assert_mem_eq(got.base, "hello", 5);
     }
 }
-END_TEST
 
-START_TEST(what_is_no_single_plain_message_is_told_apart)
+TEST(what_is_no_single_plain_message_is_told_apart)
 {
     scope(grpc_message_fini) struct grpc_message compressed = {0}, large = {0}, twice = {0};
     uint8_t head[GRPC_HEAD] = {0};
@@ -159,21 +152,4 @@ START_TEST(what_is_no_single_plain_message_is_told_apart)
     ck_assert(grpc_message_is_whole(&twice, &got));
     ck_assert_int_eq(grpc_message_feed(&twice, (struct bytes){head, 1}), GRPC_MESSAGE_SECOND);
     ck_assert(!grpc_message_is_whole(&twice, &got));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("grpc");
-
-    tcase_add_loop_test(tc, a_timeout_is_read_or_refused, 0,
-                        (int)(sizeof timeouts / sizeof *timeouts));
-    tcase_add_test(tc, a_timeout_sent_is_never_shorter_than_asked);
-    tcase_add_loop_test(tc, a_text_survives_the_wire, 0, (int)(sizeof texts / sizeof *texts));
-    tcase_add_test(tc, a_broken_text_is_taken_as_it_is_and_cut);
-    tcase_add_test(tc, content_types);
-    tcase_add_test(tc, statuses);
-    tcase_add_test(tc, a_message_may_be_cut_anywhere);
-    tcase_add_test(tc, what_is_no_single_plain_message_is_told_apart);
-    return run_cases("net", tc);
 }

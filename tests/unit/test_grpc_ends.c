@@ -1,7 +1,7 @@
 /* How gRPC calls and connections end, whoever ends them (grpc_world.h). */
 #include "tests/unit/grpc_world.h"
 
-START_TEST(a_server_that_closes_ends_the_calls_and_the_connection)
+TEST(a_server_that_closes_ends_the_calls_and_the_connection)
 {
     struct outcome outcome = {0}, late = {0};
 
@@ -16,9 +16,8 @@ START_TEST(a_server_that_closes_ends_the_calls_and_the_connection)
     loop_until(late.done);
     ck_assert_int_eq(late.status, GRPC_UNAVAILABLE);
 }
-END_TEST
 
-START_TEST(an_answer_given_just_before_the_end_arrives)
+TEST(an_answer_given_just_before_the_end_arrives)
 {
     struct outcome outcome = {0};
 
@@ -30,9 +29,8 @@ START_TEST(an_answer_given_just_before_the_end_arrives)
     ck_assert_int_eq(outcome.status, GRPC_OK);
     buffer_fini(&outcome.reply);
 }
-END_TEST
 
-START_TEST(a_client_that_closes_cancels_its_calls)
+TEST(a_client_that_closes_cancels_its_calls)
 {
     struct outcome outcome = {0};
 
@@ -45,9 +43,8 @@ START_TEST(a_client_that_closes_cancels_its_calls)
     loop_until(grpc_call_is_gone(echo.held[0]));
     ck_assert_int_eq(client_reason, 0);
 }
-END_TEST
 
-START_TEST(a_client_may_be_closed_from_a_call_that_ends)
+TEST(a_client_may_be_closed_from_a_call_that_ends)
 {
     struct outcome outcomes[8] = {0};
 
@@ -62,9 +59,8 @@ START_TEST(a_client_may_be_closed_from_a_call_that_ends)
     ck_assert_int_eq(outcomes[0].status, GRPC_OK);
     ck_assert_ptr_null(client);
 }
-END_TEST
 
-START_TEST(nobody_there_ends_the_calls)
+TEST(nobody_there_ends_the_calls)
 {
     struct outcome outcome = {0};
 
@@ -78,7 +74,6 @@ START_TEST(nobody_there_ends_the_calls)
     ck_assert_ptr_nonnull(strstr(outcome.text, "connection refused"));
     ck_assert_int_eq(client_reason, -ECONNREFUSED);
 }
-END_TEST
 
 /* An owner that is so disturbed by a call that it closes its server. */
 static void called_once(void *context, struct grpc_call *call, const char *path,
@@ -91,7 +86,7 @@ static void called_once(void *context, struct grpc_call *call, const char *path,
     stop_serving();
 }
 
-START_TEST(a_server_may_be_closed_from_a_call)
+TEST(a_server_may_be_closed_from_a_call)
 {
     struct grpc_server_config config = {.listen = &here, .called = called_once, .context = &server};
     struct outcome outcomes[3] = {0};
@@ -112,7 +107,6 @@ START_TEST(a_server_may_be_closed_from_a_call)
     loop_until(client_reason == -ESHUTDOWN);
     buffer_fini(&outcomes[0].reply);
 }
-END_TEST
 
 static struct tls_identity *identity_of_role(const struct pki *pki, enum identity_role role)
 {
@@ -128,7 +122,7 @@ static struct tls_identity *identity_of_role(const struct pki *pki, enum identit
 }
 
 /* Whoever takes up a place shows who it is, or gives it back. */
-START_TEST(who_shows_no_certificate_is_hung_up_on_after_a_while)
+TEST(who_shows_no_certificate_is_hung_up_on_after_a_while)
 {
     struct pki pki;
     uint8_t digest[IDENTITY_DIGEST_BYTES];
@@ -173,18 +167,16 @@ START_TEST(who_shows_no_certificate_is_hung_up_on_after_a_while)
     tls_identity_free(manager);
     pki_fini(&pki);
 }
-END_TEST
 
-START_TEST(a_busy_port_is_refused)
+TEST(a_busy_port_is_refused)
 {
     struct grpc_server *other = NULL;
 
     ck_assert_int_eq(try_serve(0, 0, &other), -EADDRINUSE);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
-START_TEST(an_idle_connection_lives_on)
+TEST(an_idle_connection_lives_on)
 {
     uint64_t began;
 
@@ -196,7 +188,6 @@ START_TEST(an_idle_connection_lives_on)
     ck_assert_int_eq(client_reason, 0);
     expect("/test.Echo/Echo", text("x"), GRPC_OK, "", text("x"));
 }
-END_TEST
 
 /* A peer that accepts, and then neither speaks nor closes. */
 static int silent_peer(void)
@@ -211,7 +202,7 @@ static int silent_peer(void)
     return fd;
 }
 
-START_TEST(a_server_that_falls_silent_is_given_up)
+TEST(a_server_that_falls_silent_is_given_up)
 {
     struct outcome outcome = {0};
     int fd = silent_peer();
@@ -224,7 +215,6 @@ START_TEST(a_server_that_falls_silent_is_given_up)
     ck_assert_int_eq(client_reason, -ETIMEDOUT);
     close(fd);
 }
-END_TEST
 
 static bool is_readable_end(int fd)
 {
@@ -249,16 +239,15 @@ static int raw_client(void)
     return fd;
 }
 
-START_TEST(a_client_that_never_speaks_is_given_up)
+TEST(a_client_that_never_speaks_is_given_up)
 {
     int fd = raw_client();
 
     loop_until(is_readable_end(fd));
     close(fd);
 }
-END_TEST
 
-START_TEST(a_client_that_speaks_something_else_is_closed)
+TEST(a_client_that_speaks_something_else_is_closed)
 {
     static const char http1[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
     int fd = raw_client();
@@ -267,9 +256,8 @@ START_TEST(a_client_that_speaks_something_else_is_closed)
     loop_until(is_readable_end(fd));
     close(fd);
 }
-END_TEST
 
-START_TEST(a_peer_that_vanishes_leaves_its_call_to_the_owner)
+TEST(a_peer_that_vanishes_leaves_its_call_to_the_owner)
 {
     struct outcome outcome = {0};
 
@@ -284,25 +272,5 @@ START_TEST(a_peer_that_vanishes_leaves_its_call_to_the_owner)
     echo.held_count = 0;
     ck_assert_int_eq(outcome.status, GRPC_CANCELLED);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ends");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_server_that_closes_ends_the_calls_and_the_connection);
-    tcase_add_test(tc, an_answer_given_just_before_the_end_arrives);
-    tcase_add_test(tc, a_client_that_closes_cancels_its_calls);
-    tcase_add_test(tc, a_client_may_be_closed_from_a_call_that_ends);
-    tcase_add_test(tc, nobody_there_ends_the_calls);
-    tcase_add_test(tc, a_server_may_be_closed_from_a_call);
-    tcase_add_test(tc, who_shows_no_certificate_is_hung_up_on_after_a_while);
-    tcase_add_test(tc, a_busy_port_is_refused);
-    tcase_add_test(tc, an_idle_connection_lives_on);
-    tcase_add_test(tc, a_server_that_falls_silent_is_given_up);
-    tcase_add_test(tc, a_client_that_never_speaks_is_given_up);
-    tcase_add_test(tc, a_client_that_speaks_something_else_is_closed);
-    tcase_add_test(tc, a_peer_that_vanishes_leaves_its_call_to_the_owner);
-    return run_cases("net", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

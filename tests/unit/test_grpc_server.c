@@ -5,15 +5,14 @@
 
 static const struct bytes nothing = {"", 0};
 
-START_TEST(a_call_is_answered)
+TEST(a_call_is_answered)
 {
     expect("/test.Echo/Echo", text("hello"), GRPC_OK, "", text("hello"));
     expect("/test.Echo/Echo", nothing, GRPC_OK, "", nothing);
     ck_assert_uint_eq(echo.called, 2);
 }
-END_TEST
 
-START_TEST(the_largest_message_passes_both_ways)
+TEST(the_largest_message_passes_both_ways)
 {
     static uint8_t large[LIMIT_RPC_BYTES];
 
@@ -22,9 +21,8 @@ START_TEST(the_largest_message_passes_both_ways)
     expect("/test.Echo/Echo", (struct bytes){large, sizeof large}, GRPC_OK, "",
            (struct bytes){large, sizeof large});
 }
-END_TEST
 
-START_TEST(a_larger_message_is_refused_on_either_side)
+TEST(a_larger_message_is_refused_on_either_side)
 {
     static uint8_t large[LIMIT_RPC_BYTES + 1];
     char size[16];
@@ -37,17 +35,15 @@ START_TEST(a_larger_message_is_refused_on_either_side)
     expect("/test.Echo/Echo", text("on the same connection"), GRPC_OK, "",
            text("on the same connection"));
 }
-END_TEST
 
-START_TEST(a_refusal_carries_its_status_and_any_text)
+TEST(a_refusal_carries_its_status_and_any_text)
 {
     expect("/test.Echo/Fail", text("100% wrong\n\xc3\xa9"), GRPC_FAILED_PRECONDITION,
            "100% wrong\n\xc3\xa9", nothing);
     expect("/test.Echo/Nothing", text("x"), GRPC_UNIMPLEMENTED, "no such method", nothing);
 }
-END_TEST
 
-START_TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
+TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
 {
     struct outcome outcome = {0};
 
@@ -60,7 +56,6 @@ START_TEST(a_call_that_is_not_answered_in_time_is_over_on_both_sides)
     expect("/test.Echo/Echo", text("next"), GRPC_OK, "", text("next"));
     ck_assert_int_eq(outcome.done, 1);
 }
-END_TEST
 
 /* A server in a thread of its own, which answers its first call when it is told to. */
 struct apart {
@@ -108,7 +103,7 @@ static void apart_main(void *context)
     must_succeed(uv_loop_close(&apart->loop));
 }
 
-START_TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
+TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
 {
     struct outcome outcome = {0}, other = {0};
     struct apart apart = {.server = NULL};
@@ -138,9 +133,8 @@ START_TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
     uv_sem_destroy(&apart.ready);
     uv_sem_destroy(&apart.may_answer);
 }
-END_TEST
 
-START_TEST(a_held_call_is_answered_when_its_time_comes)
+TEST(a_held_call_is_answered_when_its_time_comes)
 {
     struct outcome outcome = {0};
 
@@ -155,9 +149,8 @@ START_TEST(a_held_call_is_answered_when_its_time_comes)
     ck_assert_str_eq(buffer_text(&outcome.reply), "at last");
     buffer_fini(&outcome.reply);
 }
-END_TEST
 
-START_TEST(more_calls_than_streams_wait_their_turn)
+TEST(more_calls_than_streams_wait_their_turn)
 {
     enum { CALLS = 500 };
     static struct outcome outcomes[CALLS];
@@ -177,9 +170,8 @@ START_TEST(more_calls_than_streams_wait_their_turn)
     }
     ck_assert_int_eq(done, CALLS);
 }
-END_TEST
 
-START_TEST(a_call_out_of_time_while_it_waits_its_turn_never_arrives)
+TEST(a_call_out_of_time_while_it_waits_its_turn_never_arrives)
 {
     struct outcome held[LIMIT_RPC_STREAMS] = {0}, waiting = {0};
 
@@ -197,21 +189,5 @@ START_TEST(a_call_out_of_time_while_it_waits_its_turn_never_arrives)
     expect("/test.Echo/Echo", text("next"), GRPC_OK, "", text("next"));
     ck_assert_uint_eq(echo.called, LIMIT_RPC_STREAMS + 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("calls");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_call_is_answered);
-    tcase_add_test(tc, the_largest_message_passes_both_ways);
-    tcase_add_test(tc, a_larger_message_is_refused_on_either_side);
-    tcase_add_test(tc, a_refusal_carries_its_status_and_any_text);
-    tcase_add_test(tc, a_call_that_is_not_answered_in_time_is_over_on_both_sides);
-    tcase_add_test(tc, who_stood_still_reads_what_came_before_it_counts_the_time);
-    tcase_add_test(tc, a_held_call_is_answered_when_its_time_comes);
-    tcase_add_test(tc, more_calls_than_streams_wait_their_turn);
-    tcase_add_test(tc, a_call_out_of_time_while_it_waits_its_turn_never_arrives);
-    return run_cases("net", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

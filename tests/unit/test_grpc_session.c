@@ -168,7 +168,7 @@ static const struct {
     {"absurd", "\0\xff\xff\xff\xff", 5, "8", "message is too large"},
 };
 
-START_TEST(a_body_that_is_no_message_is_refused)
+TEST(a_body_that_is_no_message_is_refused, .rows = ROWS(bodies))
 {
     struct remote_listener *one = ask_body(bodies[_i].body, bodies[_i].len);
 
@@ -179,9 +179,8 @@ START_TEST(a_body_that_is_no_message_is_refused)
     ck_assert_uint_eq(echo.called, 0);
     ck_assert(one->is_gone);
 }
-END_TEST
 
-START_TEST(what_is_not_grpc_gets_an_http_status)
+TEST(what_is_not_grpc_gets_an_http_status)
 {
     struct buffer none = {0};
     struct remote_listener *got, *json;
@@ -193,9 +192,8 @@ START_TEST(what_is_not_grpc_gets_an_http_status)
     ck_assert_str_eq(json->http_status, "415");
     ck_assert_uint_eq(echo.called, 0);
 }
-END_TEST
 
-START_TEST(header_fields_beyond_the_limit_are_refused_and_the_session_lives)
+TEST(header_fields_beyond_the_limit_are_refused_and_the_session_lives)
 {
     static char large[HTTP2_FIELDS_BYTES / 4];
     struct http2_field extra[] = {
@@ -212,9 +210,8 @@ START_TEST(header_fields_beyond_the_limit_are_refused_and_the_session_lives)
     ck_assert_uint_eq(echo.held_count, 1);
     ck_assert(!next->is_gone);
 }
-END_TEST
 
-START_TEST(a_timeout_that_is_none_is_refused)
+TEST(a_timeout_that_is_none_is_refused)
 {
     const struct http2_field bad = {"grpc-timeout", "soon"}, zero = {"grpc-timeout", "0m"};
     struct remote_listener *one = ask(&bad, 1), *other = ask(&zero, 1);
@@ -224,9 +221,8 @@ START_TEST(a_timeout_that_is_none_is_refused)
     ck_assert_str_eq(other->status, "13");
     ck_assert_uint_eq(echo.called, 0);
 }
-END_TEST
 
-START_TEST(a_call_is_answered_when_its_time_is_over)
+TEST(a_call_is_answered_when_its_time_is_over)
 {
     const struct http2_field timeout = {"grpc-timeout", "1500m"};
     struct remote_listener *one = ask(&timeout, 1);
@@ -244,9 +240,8 @@ START_TEST(a_call_is_answered_when_its_time_is_over)
     ck_assert_str_eq(one->status, "4");
     ck_assert(grpc_call_is_gone(echo.held[0]));
 }
-END_TEST
 
-START_TEST(a_reset_flood_ends_the_session)
+TEST(a_reset_flood_ends_the_session)
 {
     struct http2 *server = grpc_session_http2(session);
     int r = 0;
@@ -267,9 +262,8 @@ START_TEST(a_reset_flood_ends_the_session)
     ck_assert_uint_lt(asked_count, 200);
     ck_assert_uint_eq(echo.called, 0); /* Gone before they could be handed over. */
 }
-END_TEST
 
-START_TEST(what_a_peer_makes_us_hold_is_bounded)
+TEST(what_a_peer_makes_us_hold_is_bounded)
 {
     struct remote_listener *one = NULL;
 
@@ -289,7 +283,6 @@ START_TEST(what_a_peer_makes_us_hold_is_bounded)
     ck_assert_int_eq(talk(), 0);
     ck_assert_uint_eq(echo.held_count, 1);
 }
-END_TEST
 
 /* In HPACK: POST, http, /, authority x, content-type application/grpc. */
 static const uint8_t fields[] = {0x83, 0x86, 0x84, 0x01, 0x01, 'x', 0x0f, 0x10, 0x10,
@@ -312,7 +305,7 @@ static void put_preface(struct buffer *out)
     put_frame(out, 0, 4, 0, 0);
 }
 
-START_TEST(a_request_that_never_ends_is_given_up)
+TEST(a_request_that_never_ends_is_given_up)
 {
     scope(buffer_fini) struct buffer sent = {0};
     struct http2 *server = grpc_session_http2(session);
@@ -334,9 +327,8 @@ START_TEST(a_request_that_never_ends_is_given_up)
         has_reset |= bytes.len == 13 && ((const uint8_t *)bytes.base)[3] == 3;
     ck_assert(has_reset);
 }
-END_TEST
 
-START_TEST(floods_of_pings_and_settings_end_the_session)
+TEST(floods_of_pings_and_settings_end_the_session)
 {
     for (unsigned type = 4; type <= 6; type += 2) {
         scope(buffer_fini) struct buffer sent = {0};
@@ -354,9 +346,8 @@ START_TEST(floods_of_pings_and_settings_end_the_session)
         ck_assert_int_eq(r, -EPROTO);
     }
 }
-END_TEST
 
-START_TEST(more_streams_than_allowed_are_refused)
+TEST(more_streams_than_allowed_are_refused)
 {
     scope(buffer_fini) struct buffer sent = {0}; /* All of it before the server is heard. */
     struct http2 *server = grpc_session_http2(session);
@@ -376,23 +367,5 @@ START_TEST(more_streams_than_allowed_are_refused)
     }
     ck_assert_uint_eq(refused, 3);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("grpc_session");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_body_that_is_no_message_is_refused, 0,
-                        (int)(sizeof bodies / sizeof *bodies));
-    tcase_add_test(tc, what_is_not_grpc_gets_an_http_status);
-    tcase_add_test(tc, header_fields_beyond_the_limit_are_refused_and_the_session_lives);
-    tcase_add_test(tc, a_timeout_that_is_none_is_refused);
-    tcase_add_test(tc, a_call_is_answered_when_its_time_is_over);
-    tcase_add_test(tc, a_reset_flood_ends_the_session);
-    tcase_add_test(tc, what_a_peer_makes_us_hold_is_bounded);
-    tcase_add_test(tc, a_request_that_never_ends_is_given_up);
-    tcase_add_test(tc, floods_of_pings_and_settings_end_the_session);
-    tcase_add_test(tc, more_streams_than_allowed_are_refused);
-    return run_cases("net", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -235,7 +235,7 @@ static void ck_assert_pages_are_used_again(void)
     ck_assert_int_eq(env_grow(world.env, 32 << 20), 0); /* Which waits for every transaction. */
 }
 
-START_TEST(a_mistake_costs_the_answer_alone)
+TEST(a_mistake_costs_the_answer_alone)
 {
     struct asker askers[ASKERS] = {0};
     atomic_bool over = false;
@@ -256,9 +256,8 @@ START_TEST(a_mistake_costs_the_answer_alone)
     ck_assert(!guard_is_worn());
     world_close();
 }
-END_TEST
 
-START_TEST(what_was_written_is_written)
+TEST(what_was_written_is_written)
 {
     json_t *json;
 
@@ -269,7 +268,6 @@ START_TEST(what_was_written_is_written)
     json_decref(json);
     world_close();
 }
-END_TEST
 
 /* ---- what still ends the process */
 
@@ -283,7 +281,7 @@ static bool goes_well(enum guard_place place, const char *mistake)
     return guard_run(place, "One", make, (void *)mistake);
 }
 
-START_TEST(unguarded_it_ends_the_process)
+TEST(unguarded_it_ends_the_process, .signal = SIGABRT)
 {
     log_divert(take_event, NULL);
     crash_handler_prepare("/nowhere");
@@ -292,23 +290,22 @@ START_TEST(unguarded_it_ends_the_process)
     ck_assert_int_eq(failures_said(), 2);
     fail_must();
 }
-END_TEST
 
-START_TEST(the_core_s_thread_outlives_no_abort)
+TEST(the_core_s_thread_outlives_no_abort, .signal = SIGABRT)
 {
     crash_handler_prepare("/nowhere");
     goes_well(GUARD_CORE, "abort");
 }
-END_TEST
 
-START_TEST(nobody_outlives_damaged_memory)
+#ifndef __SANITIZE_ADDRESS__ /* Which ends it by itself. */
+TEST(nobody_outlives_damaged_memory, .signal = SIGABRT)
 {
     crash_handler_prepare("/nowhere");
     goes_well(GUARD_THREAD, "damage");
 }
-END_TEST
+#endif
 
-START_TEST(too_many_wear_a_manager_out)
+TEST(too_many_wear_a_manager_out)
 {
     log_divert(take_event, NULL);
     for (int i = 0; i < 10000; i++) {
@@ -316,22 +313,4 @@ START_TEST(too_many_wear_a_manager_out)
         ck_assert(!goes_well(GUARD_THREAD, "must"));
     }
     ck_assert(guard_is_worn());
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("guard");
-
-    tcase_add_test(tc, a_mistake_costs_the_answer_alone);
-    tcase_add_test(tc, what_was_written_is_written);
-    tcase_add_test_raise_signal(tc, unguarded_it_ends_the_process, SIGABRT);
-    tcase_add_test_raise_signal(tc, the_core_s_thread_outlives_no_abort, SIGABRT);
-#ifndef __SANITIZE_ADDRESS__ /* Which ends it by itself. */
-    tcase_add_test_raise_signal(tc, nobody_outlives_damaged_memory, SIGABRT);
-#else
-    (void)nobody_outlives_damaged_memory;
-#endif
-    tcase_add_test(tc, too_many_wear_a_manager_out);
-    return run_cases("guard", tc, NULL);
 }

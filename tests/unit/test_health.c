@@ -37,7 +37,7 @@ static const char *state_name(State__HealthState state)
            sizeof "HEALTH";
 }
 
-START_TEST(health_follows_the_checks_as_in_docker)
+TEST(health_follows_the_checks_as_in_docker, .rows = ROWS(cases))
 {
     Supervise__HealthCheck check = SUPERVISE__HEALTH_CHECK__INIT;
     scope(buffer_fini) struct buffer said = {0};
@@ -64,9 +64,8 @@ START_TEST(health_follows_the_checks_as_in_docker)
     }
     ck_assert_str_eq(buffer_text(&said), cases[_i].transcript);
 }
-END_TEST
 
-START_TEST(without_a_check_there_is_no_health)
+TEST(without_a_check_there_is_no_health)
 {
     struct health health;
 
@@ -74,9 +73,8 @@ START_TEST(without_a_check_there_is_no_health)
     ck_assert_int_eq(health.state, STATE__HEALTH_STATE__HEALTH_NONE);
     ck_assert_int_eq(health_tick(&health, UINT64_MAX), HEALTH_WAIT);
 }
-END_TEST
 
-START_TEST(a_container_that_is_being_stopped_keeps_its_health)
+TEST(a_container_that_is_being_stopped_keeps_its_health)
 {
     Supervise__HealthCheck check = SUPERVISE__HEALTH_CHECK__INIT;
     struct health health;
@@ -88,16 +86,4 @@ START_TEST(a_container_that_is_being_stopped_keeps_its_health)
     ck_assert(!health_checked(&health, false, UINT64_MAX / 2));
     ck_assert_int_eq(health_tick(&health, UINT64_MAX), HEALTH_WAIT);
     ck_assert_int_eq(health.state, STATE__HEALTH_STATE__HEALTH_UNKNOWN);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("health");
-
-    tcase_add_loop_test(tc, health_follows_the_checks_as_in_docker, 0,
-                        sizeof cases / sizeof cases[0]);
-    tcase_add_test(tc, without_a_check_there_is_no_health);
-    tcase_add_test(tc, a_container_that_is_being_stopped_keeps_its_health);
-    return run_cases("worker", tc);
 }

@@ -26,7 +26,7 @@ static const struct {
     {"", "malformed"},
 };
 
-START_TEST(commands_are_read_in_all_their_spellings)
+TEST(commands_are_read_in_all_their_spellings, .rows = ROWS(cases))
 {
     scope(buffer_fini) struct buffer said = {0};
     Ecs__HealthCheck check = ECS__HEALTH_CHECK__INIT;
@@ -49,13 +49,4 @@ START_TEST(commands_are_read_in_all_their_spellings)
         buffer_append_format(&said, "[%s]", argv[i]);
     ck_assert_str_eq(buffer_text(&said), cases[_i].runs);
     free(argv);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("health_command");
-
-    tcase_add_loop_test(tc, commands_are_read_in_all_their_spellings, 0, ROWS(cases));
-    return run_cases("proto", tc);
 }

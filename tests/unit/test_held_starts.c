@@ -32,7 +32,7 @@ static const struct {
     {"nonsense\r\n\r\n", NULL, "the managers' API answers 0", true, false},
 };
 
-START_TEST(an_answer_is_complete_or_broken_off)
+TEST(an_answer_is_complete_or_broken_off, .rows = ROWS(rows))
 {
     struct buffer answer = {0};
     struct bytes body = {0};
@@ -51,7 +51,6 @@ START_TEST(an_answer_is_complete_or_broken_off)
     free(problem);
     buffer_fini(&answer);
 }
-END_TEST
 
 /* ---- an API that answers each connection with this text; NULL: never */
 
@@ -169,7 +168,7 @@ static bool drop(void)
     return dropped;
 }
 
-START_TEST(a_task_starts_with_its_file)
+TEST(a_task_starts_with_its_file)
 {
     answer = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nA=1";
     ck_assert(take("arn:aws:s3:::b/a.env"));
@@ -179,22 +178,20 @@ START_TEST(a_task_starts_with_its_file)
     ck_assert_str_eq(buffer_text(&asked), "GET /b/a.env?signed HTTP/1.0\r\nHost: cais\r\n\r\n");
     ck_assert(!drop());
 }
-END_TEST
 
-START_TEST(a_task_starts_with_the_problem_if_there_is_no_file)
+TEST(a_task_starts_with_the_problem_if_there_is_no_file)
 {
     answer = "HTTP/1.1 403 No\r\nContent-Length: 21\r\n\r\n<Code>Denied</Code>no";
     ck_assert(take("arn:aws:s3:::b/a.env"));
     loop_until(started);
     ck_assert_str_eq(started, "Denied: ");
 }
-END_TEST
 
 static const char *const passing[] = {
     "HTTP/1.1 503 No\r\nContent-Length: 17\r\n\r\n<Code>Away</Code>",
     "HTTP/1.1 403 No\r\nContent-Length: 23\r\n\r\n<Code>NoRoleYet</Code>."};
 
-START_TEST(a_failure_that_may_pass_is_not_the_end)
+TEST(a_failure_that_may_pass_is_not_the_end, .rows = ROWS(passing))
 {
     answer = passing[_i];
     ck_assert(take("arn:aws:s3:::b/a.env"));
@@ -204,7 +201,6 @@ START_TEST(a_failure_that_may_pass_is_not_the_end)
     ck_assert_str_eq(started, "A=1");
     ck_assert_uint_eq(line_count, 2);
 }
-END_TEST
 
 static void keep_problem(void *context, struct bytes body, const char *problem)
 {
@@ -212,7 +208,7 @@ static void keep_problem(void *context, struct bytes body, const char *problem)
     started = mem_string(problem);
 }
 
-START_TEST(a_store_that_stays_away_is_given_up)
+TEST(a_store_that_stays_away_is_given_up)
 {
     answer = passing[0];
     api_get_start(&loop, &(struct api_get_config){
@@ -221,15 +217,13 @@ START_TEST(a_store_that_stays_away_is_given_up)
     ck_assert_str_eq(started, "Away: ");
     ck_assert_uint_le(line_count, 5); /* The pauses grow. */
 }
-END_TEST
 
-START_TEST(nobody_waits_for_files_of_others)
+TEST(nobody_waits_for_files_of_others)
 {
     ck_assert(!take("arn:aws:s3:::b/none.env"));
 }
-END_TEST
 
-START_TEST(a_task_that_waits_can_be_told_to_stop)
+TEST(a_task_that_waits_can_be_told_to_stop)
 {
     answer = NULL;
     ck_assert(take("arn:aws:s3:::b/a.env"));
@@ -238,9 +232,8 @@ START_TEST(a_task_that_waits_can_be_told_to_stop)
     ck_assert(!drop());
     ck_assert_ptr_null(started);
 }
-END_TEST
 
-START_TEST(a_few_files_are_fetched_at_once)
+TEST(a_few_files_are_fetched_at_once)
 {
     answer = NULL;
     for (unsigned i = 0; i <= AT_ONCE; i++)
@@ -254,9 +247,8 @@ START_TEST(a_few_files_are_fetched_at_once)
     loop_until(started); /* The last one: it has the place now. */
     ck_assert_str_eq(started, "A=1");
 }
-END_TEST
 
-START_TEST(a_worker_without_a_way_to_the_api_says_so)
+TEST(a_worker_without_a_way_to_the_api_says_so)
 {
     held_starts_close(held);
     held = held_starts_open(&loop, &(struct held_starts_config){.start = start});
@@ -264,22 +256,5 @@ START_TEST(a_worker_without_a_way_to_the_api_says_so)
     loop_until(started);
     ck_assert_str_eq(started, "this worker has no way to the managers' API");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("held_starts");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, an_answer_is_complete_or_broken_off, 0, sizeof rows / sizeof *rows);
-    tcase_add_test(tc, a_task_starts_with_its_file);
-    tcase_add_test(tc, a_task_starts_with_the_problem_if_there_is_no_file);
-    tcase_add_loop_test(tc, a_failure_that_may_pass_is_not_the_end, 0,
-                        sizeof passing / sizeof *passing);
-    tcase_add_test(tc, a_store_that_stays_away_is_given_up);
-    tcase_add_test(tc, nobody_waits_for_files_of_others);
-    tcase_add_test(tc, a_task_that_waits_can_be_told_to_stop);
-    tcase_add_test(tc, a_few_files_are_fetched_at_once);
-    tcase_add_test(tc, a_worker_without_a_way_to_the_api_says_so);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

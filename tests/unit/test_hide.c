@@ -58,21 +58,20 @@ static void look_at(const ProtobufCMessageDescriptor *type, const char *operatio
     }
 }
 
-START_TEST(no_operation_has_a_member_that_gives_a_secret_away)
+TEST(no_operation_has_a_member_that_gives_a_secret_away, .rows = (int)operation_count())
 {
     const struct operation *operation = operation_at((size_t)_i);
 
     look_at(operation->request, operation->name, 0);
     look_at(operation->response, operation->name, 0);
 }
-END_TEST
 
 static const char definition[] =
     "{\"family\":\"web\",\"containerDefinitions\":[{\"name\":\"main\",\"image\":\"nginx\","
     "\"memory\":64,\"command\":[\"--password\",\"hunter2!\"],\"environment\":[{\"name\":\"KEY\","
     "\"value\":\"hunter2!\"}]}],\"tags\":[{\"key\":\"team\",\"value\":\"blue\"}]}";
 
-START_TEST(names_stay_and_secrets_go)
+TEST(names_stay_and_secrets_go)
 {
     scope(buffer_fini) struct buffer out = {0};
     ProtobufCMessage *request;
@@ -91,9 +90,8 @@ START_TEST(names_stay_and_secrets_go)
     ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"value\":\"blue\""));
     message_free(request);
 }
-END_TEST
 
-START_TEST(long_texts_are_cut)
+TEST(long_texts_are_cut)
 {
     Ecs__StopTaskRequest *request =
         (Ecs__StopTaskRequest *)message_new(&ecs__stop_task_request__descriptor);
@@ -102,16 +100,4 @@ START_TEST(long_texts_are_cut)
     hide_secrets(&request->base);
     ck_assert_uint_eq(strlen(request->reason), SHOWN_TEXT_MOST + 3);
     message_free(&request->base);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("hide");
-
-    tcase_add_loop_test(tc, no_operation_has_a_member_that_gives_a_secret_away, 0,
-                        (int)operation_count());
-    tcase_add_test(tc, names_stay_and_secrets_go);
-    tcase_add_test(tc, long_texts_are_cut);
-    return run_cases("hide", tc);
 }

@@ -269,7 +269,7 @@ static void tell_history(uint64_t seed)
     world_fini(&world);
 }
 
-START_TEST(whatever_happens_bounds_hold_and_in_the_end_all_is_as_desired)
+TEST(whatever_happens_bounds_hold_and_in_the_end_all_is_as_desired, .rows = PARTS)
 {
     const char *asked = getenv("CAIS_HISTORIES");
     uint64_t count = asked ? strtoull(asked, NULL, 10) : 10000;
@@ -277,14 +277,5 @@ START_TEST(whatever_happens_bounds_hold_and_in_the_end_all_is_as_desired)
     for (uint64_t seed = (uint64_t)_i; seed < count; seed += PARTS)
         tell_history(seed);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("histories");
-
-    tcase_set_timeout(tc, 0);
-    tcase_add_loop_test(tc, whatever_happens_bounds_hold_and_in_the_end_all_is_as_desired, 0,
-                        PARTS);
-    return run_cases("histories", tc);
-}
+SUITE(.timeout_s = NO_TIMEOUT);

@@ -33,7 +33,7 @@ static void touch(const char *path)
     fclose(file);
 }
 
-START_TEST(what_was_made_is_unmade_and_nothing_else)
+TEST(what_was_made_is_unmade_and_nothing_else)
 {
     char above[64], beside[64];
     size_t made = 0;
@@ -49,9 +49,8 @@ START_TEST(what_was_made_is_unmade_and_nothing_else)
     snprintf(beside, sizeof beside, "%s/a/b", root);
     ck_assert_int_eq(access(beside, F_OK), -1);
 }
-END_TEST
 
-START_TEST(a_file_in_the_way_is_an_error_and_leaves_nothing)
+TEST(a_file_in_the_way_is_an_error_and_leaves_nothing)
 {
     char file[64], inside[96];
     size_t made = 7;
@@ -64,9 +63,8 @@ START_TEST(a_file_in_the_way_is_an_error_and_leaves_nothing)
     ck_assert_uint_eq(made, 7);
     ck_assert_int_eq(access(file, F_OK), 0);
 }
-END_TEST
 
-START_TEST(a_directory_is_free_or_a_labs_or_others)
+TEST(a_directory_is_free_or_a_labs_or_others)
 {
     scope(record_free) struct record *record = NULL;
     struct layout_options options;
@@ -84,9 +82,8 @@ START_TEST(a_directory_is_free_or_a_labs_or_others)
     ck_assert_int_eq(record_save(dir, record), 0);
     ck_assert_int_eq(home_look(dir), 0);
 }
-END_TEST
 
-START_TEST(one_lab_at_a_time)
+TEST(one_lab_at_a_time)
 {
     size_t made;
     int lock, other = -1;
@@ -101,9 +98,8 @@ START_TEST(one_lab_at_a_time)
     ck_assert_int_eq(home_lock(dir, &lock), 0);
     close(lock);
 }
-END_TEST
 
-START_TEST(emptying_keeps_the_directory)
+TEST(emptying_keeps_the_directory)
 {
     char file[96];
     size_t made;
@@ -115,9 +111,8 @@ START_TEST(emptying_keeps_the_directory)
     ck_assert_int_eq(access(file, F_OK), -1);
     ck_assert_int_eq(access(dir, F_OK), 0);
 }
-END_TEST
 
-START_TEST(a_relative_directory_is_made_absolute)
+TEST(a_relative_directory_is_made_absolute)
 {
     char *here = getcwd(NULL, 0);
     char *home = home_dir("test", "some/lab/");
@@ -128,18 +123,5 @@ START_TEST(a_relative_directory_is_made_absolute)
     free(here);
     ck_assert_ptr_null(home_dir("test", ""));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("home");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_made_is_unmade_and_nothing_else);
-    tcase_add_test(tc, a_file_in_the_way_is_an_error_and_leaves_nothing);
-    tcase_add_test(tc, a_directory_is_free_or_a_labs_or_others);
-    tcase_add_test(tc, one_lab_at_a_time);
-    tcase_add_test(tc, emptying_keeps_the_directory);
-    tcase_add_test(tc, a_relative_directory_is_made_absolute);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

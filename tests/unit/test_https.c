@@ -70,7 +70,7 @@ static int look(struct https *https)
     return r;
 }
 
-START_TEST(files_are_shown_once_they_go_together)
+TEST(files_are_shown_once_they_go_together)
 {
     scope(pem_wipe) struct buffer certificate = {0}, key = {0};
     scope(https_free) struct https *https = https_new(&config);
@@ -88,9 +88,8 @@ START_TEST(files_are_shown_once_they_go_together)
     ck_assert_int_eq(https_check(&config), -ENOENT);
     ck_assert_int_eq(look(https), HTTPS_SAME);
 }
-END_TEST
 
-START_TEST(without_an_authority_there_is_nothing_to_show)
+TEST(without_an_authority_there_is_nothing_to_show)
 {
     scope(https_free) struct https *https = NULL;
 
@@ -100,10 +99,9 @@ START_TEST(without_an_authority_there_is_nothing_to_show)
     ck_assert_int_eq(look(https), HTTPS_NONE);
     world_close();
 }
-END_TEST
 
 /* What an operator may write where others are told to reach a manager is no name for all that. */
-START_TEST(any_host_will_do)
+TEST(any_host_will_do)
 {
     static char names[1025];
     State__Settings settings = STATE__SETTINGS__INIT;
@@ -124,7 +122,6 @@ START_TEST(any_host_will_do)
     ck_assert_int_eq(look(https), HTTPS_SAME);
     world_close();
 }
-END_TEST
 
 /* ---- the port */
 
@@ -162,7 +159,7 @@ static void hang_up(SSL *ssl)
     close(fd);
 }
 
-START_TEST(who_is_in_stays_when_another_certificate_is_shown)
+TEST(who_is_in_stays_when_another_certificate_is_shown)
 {
     scope(x509_free) X509 *ca = pem_certificate(bytes_of(&pki.ca));
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
@@ -189,14 +186,13 @@ START_TEST(who_is_in_stays_when_another_certificate_is_shown)
     SSL_CTX_free(context);
     world_close();
 }
-END_TEST
 
 static double used_s(void)
 {
     return (double)clock() / CLOCKS_PER_SEC;
 }
 
-START_TEST(who_begins_late_is_heard_and_who_stops_half_way_costs_nothing)
+TEST(who_begins_late_is_heard_and_who_stops_half_way_costs_nothing)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     const char begins = 22;
@@ -225,9 +221,8 @@ START_TEST(who_begins_late_is_heard_and_who_stops_half_way_costs_nothing)
     SSL_CTX_free(context);
     world_close();
 }
-END_TEST
 
-START_TEST(without_a_certificate_http_goes_on)
+TEST(without_a_certificate_http_goes_on)
 {
     struct reply plain;
     char byte = 22;
@@ -243,18 +238,5 @@ START_TEST(without_a_certificate_http_goes_on)
     free(plain.body);
     world_close();
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("https");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, files_are_shown_once_they_go_together);
-    tcase_add_test(tc, without_an_authority_there_is_nothing_to_show);
-    tcase_add_test(tc, who_is_in_stays_when_another_certificate_is_shown);
-    tcase_add_test(tc, any_host_will_do);
-    tcase_add_test(tc, who_begins_late_is_heard_and_who_stops_half_way_costs_nothing);
-    tcase_add_test(tc, without_a_certificate_http_goes_on);
-    return run_cases("https", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -30,7 +30,7 @@ static uint32_t must_take(const char *path)
     return first;
 }
 
-START_TEST(no_two_tasks_have_an_id_in_common)
+TEST(no_two_tasks_have_an_id_in_common)
 {
     bool taken[ID_RANGE_COUNT] = {false};
 
@@ -43,9 +43,8 @@ START_TEST(no_two_tasks_have_an_id_in_common)
         taken[number] = true;
     }
 }
-END_TEST
 
-START_TEST(when_all_are_taken_one_has_to_be_given_back)
+TEST(when_all_are_taken_one_has_to_be_given_back)
 {
     scope(text_free) char *late = mem_string("/run/late");
     uint32_t first;
@@ -61,9 +60,8 @@ START_TEST(when_all_are_taken_one_has_to_be_given_back)
     must_take(late);
     ck_assert_int_eq(id_range_return(late), 0);
 }
-END_TEST
 
-START_TEST(what_a_killed_task_had_is_free_once_its_directory_is_gone)
+TEST(what_a_killed_task_had_is_free_once_its_directory_is_gone)
 {
     for (unsigned i = 0; i < ID_RANGE_COUNT; i++) {
         scope(text_free) char *path = task_new(i);
@@ -74,9 +72,8 @@ START_TEST(what_a_killed_task_had_is_free_once_its_directory_is_gone)
     mkdir("/run/next", 0700);
     must_take("/run/next");
 }
-END_TEST
 
-START_TEST(the_last_leaves_nothing)
+TEST(the_last_leaves_nothing)
 {
     scope(text_free) char *one = task_new(1);
     scope(text_free) char *other = task_new(2);
@@ -90,9 +87,8 @@ START_TEST(the_last_leaves_nothing)
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
     ck_assert_int_eq(id_range_return(other), 0);
 }
-END_TEST
 
-START_TEST(a_sweep_takes_back_what_tasks_that_are_gone_had)
+TEST(a_sweep_takes_back_what_tasks_that_are_gone_had)
 {
     scope(text_free) char *gone = task_new(1);
     scope(text_free) char *live = task_new(2);
@@ -106,19 +102,5 @@ START_TEST(a_sweep_takes_back_what_tasks_that_are_gone_had)
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
     ck_assert_int_eq(id_range_sweep(), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("id_range");
-
-    if (geteuid() != 0)
-        return 77;
-    tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_add_test(tcase, no_two_tasks_have_an_id_in_common);
-    tcase_add_test(tcase, when_all_are_taken_one_has_to_be_given_back);
-    tcase_add_test(tcase, what_a_killed_task_had_is_free_once_its_directory_is_gone);
-    tcase_add_test(tcase, the_last_leaves_nothing);
-    tcase_add_test(tcase, a_sweep_takes_back_what_tasks_that_are_gone_had);
-    return run_cases("id_range", tcase);
-}
+SUITE(.set_up = set_up, .skip = unit_needs_root);

@@ -31,7 +31,7 @@ static int expect(struct image_arrival *arrival, const char *manifest, uint64_t 
 }
 
 /* Of three layers one was there before, one has come, and of one there is a part. */
-START_TEST(what_has_come_is_counted)
+TEST(what_has_come_is_counted)
 {
     static const char manifest[] =
         "{\"layers\":[" LAYER(HEX_1, "1000") "," LAYER(HEX_2, "2000") "," LAYER(HEX_3, "3000") "]}";
@@ -53,9 +53,8 @@ START_TEST(what_has_come_is_counted)
     write_blob("layout", "index.json", 100);
     ck_assert_uint_eq(image_arrival_look(&arrival, &store, layout), 2500);
 }
-END_TEST
 
-START_TEST(of_a_list_the_manifest_for_this_machine_counts)
+TEST(of_a_list_the_manifest_for_this_machine_counts)
 {
     static const char list[] = "{\"manifests\":[" OF("amd64", HEX_1) "," OF("arm64", HEX_2) "]}";
     struct image_arrival arrival = {0};
@@ -73,7 +72,6 @@ START_TEST(of_a_list_the_manifest_for_this_machine_counts)
     ck_assert_int_eq(expect(&arrival, "{\"layers\":[{}]}", 0, hex), IMAGE_ARRIVAL_UNKNOWN);
     ck_assert_uint_eq(arrival.total, 0);
 }
-END_TEST
 
 static const struct {
     bool unpacking;
@@ -88,7 +86,7 @@ static const struct {
 };
 
 /* To everybody who asks for it by any of its names, as long as somebody is at it. */
-START_TEST(a_pull_says_how_far_it_is)
+TEST(a_pull_says_how_far_it_is, .rows = ROWS(texts))
 {
     scope(text_free) char *folder = world_path("images/making/" HEX_1);
     scope(text_free) char *text = NULL;
@@ -109,7 +107,6 @@ START_TEST(a_pull_says_how_far_it_is)
     ck_assert_ptr_null(image_pull_status(world, "web:v2", NULL));
     ck_assert_ptr_null(image_pull_status(world, "no such", NULL));
 }
-END_TEST
 
 static void setup(void)
 {
@@ -123,15 +120,4 @@ static void teardown(void)
     image_world_teardown();
 }
 
-int main(void)
-{
-    Suite *suite = suite_create("image_arrival");
-    TCase *tc = tcase_create("image_arrival");
-
-    tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_add_test(tc, what_has_come_is_counted);
-    tcase_add_test(tc, of_a_list_the_manifest_for_this_machine_counts);
-    tcase_add_loop_test(tc, a_pull_says_how_far_it_is, 0, sizeof texts / sizeof *texts);
-    suite_add_tcase(suite, tc);
-    return image_world_run(suite);
-}
+SUITE(.set_up = setup, .tear_down = teardown, .skip = image_world_missing);

@@ -37,7 +37,7 @@ static size_t layer_count(void)
     return world_count("images/layers");
 }
 
-START_TEST(images_share_the_layers_they_have_in_common)
+TEST(images_share_the_layers_they_have_in_common)
 {
     scope(image_free) Oci__Image *first = have("l1", one, 2, TASK);
     scope(image_free) Oci__Image *second = have("l2", two, 2, TASK_2);
@@ -50,10 +50,9 @@ START_TEST(images_share_the_layers_they_have_in_common)
     expect_text(second, "etc/motd", "two");
     expect_text(second, "etc/base", "base");
 }
-END_TEST
 
 /* A task's own users are fewer. */
-START_TEST(an_image_knows_whose_its_files_are_beyond_65535)
+TEST(an_image_knows_whose_its_files_are_beyond_65535)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
         {{.path = "app", .type = AE_IFREG, .text = "x", .owner = 65536},
@@ -74,9 +73,8 @@ START_TEST(an_image_knows_whose_its_files_are_beyond_65535)
     ck_assert_uint_eq(whole->n_high_ids, 2);
     ck_assert_uint_eq(without->n_high_ids, 0);
 }
-END_TEST
 
-START_TEST(a_layer_goes_with_the_last_image_that_has_it)
+TEST(a_layer_goes_with_the_last_image_that_has_it)
 {
     scope(image_free) Oci__Image *first = have("l1", one, 2, TASK);
     scope(image_free) Oci__Image *second = have("l2", two, 2, TASK_2);
@@ -91,10 +89,9 @@ START_TEST(a_layer_goes_with_the_last_image_that_has_it)
     ck_assert_uint_eq(layer_count(), 0);
     ck_assert_uint_eq(world_count("images/making"), 0);
 }
-END_TEST
 
 /* Overlayfs takes no directory twice. */
-START_TEST(an_image_may_have_a_layer_twice)
+TEST(an_image_may_have_a_layer_twice)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
         {HAS("a", "1")}, {HAS("a", "2"), HAS("b", "2")}, {HAS("a", "1")}};
@@ -104,9 +101,8 @@ START_TEST(an_image_may_have_a_layer_twice)
     expect_text(image, "a", "1");
     expect_text(image, "b", "2");
 }
-END_TEST
 
-START_TEST(an_image_may_have_as_many_layers_as_docker_allows)
+TEST(an_image_may_have_as_many_layers_as_docker_allows)
 {
     struct layout_entry layers[IMAGE_LAYERS_MAX][LAYOUT_ENTRIES] = {0};
     scope(image_free) Oci__Image *image = NULL;
@@ -125,10 +121,9 @@ START_TEST(an_image_may_have_as_many_layers_as_docker_allows)
         free(names[i]);
     }
 }
-END_TEST
 
 /* All that its layers have together counts, whoever had them laid out. */
-START_TEST(what_is_there_counts_against_the_limit_too)
+TEST(what_is_there_counts_against_the_limit_too)
 {
     char text[3001] = {0};
     const struct layout_entry low[][LAYOUT_ENTRIES] = {{HAS("a", text)}};
@@ -145,7 +140,6 @@ START_TEST(what_is_there_counts_against_the_limit_too)
     ck_assert_msg(strstr(problem, "unpacked it takes more than") != NULL, "%s", problem);
     ck_assert_uint_eq(layer_count(), 1);
 }
-END_TEST
 
 /* ---- blobs, which go when space is short */
 
@@ -158,7 +152,7 @@ static void remove_file(const char *folder, const char *name)
 }
 
 /* It could not be: its source has lost it. */
-START_TEST(a_layer_that_is_laid_out_is_not_fetched_again)
+TEST(a_layer_that_is_laid_out_is_not_fetched_again)
 {
     scope(image_free) Oci__Image *first = have("l1", one, 2, TASK), *second = NULL;
     scope(text_free) char *reference = world_layout("l2", NO_CONFIG, two, 2);
@@ -174,10 +168,9 @@ START_TEST(a_layer_that_is_laid_out_is_not_fetched_again)
     collect(true, 2);
     ck_assert_uint_eq(world_count("images/blobs/sha256"), 0);
 }
-END_TEST
 
 /* For one whose layers need each other, say. */
-START_TEST(but_it_is_if_its_blob_is_needed_after_all)
+TEST(but_it_is_if_its_blob_is_needed_after_all)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {BASE,
                                                                  {HARD_LINK("link", "etc/base")}};
@@ -189,7 +182,6 @@ START_TEST(but_it_is_if_its_blob_is_needed_after_all)
     ck_assert(!second->shares_layers);
     expect_text(second, "link", "base");
 }
-END_TEST
 
 /* ---- damage */
 
@@ -198,7 +190,7 @@ static char *layer_folder(const Oci__Image *image, size_t layer)
     return mem_format("%s/images/layers/%s", world, image->layers[layer]);
 }
 
-START_TEST(an_image_without_one_of_its_layers_is_made_anew)
+TEST(an_image_without_one_of_its_layers_is_made_anew)
 {
     scope(image_free) Oci__Image *first = have("l1", one, 2, TASK), *again = NULL;
     scope(text_free) char *folder = layer_folder(first, 0);
@@ -208,10 +200,9 @@ START_TEST(an_image_without_one_of_its_layers_is_made_anew)
     again = have("l1", one, 2, TASK);
     expect_text(again, "etc/base", "base");
 }
-END_TEST
 
 /* It cannot be replaced, and what it has cannot be told: so nobody else relies on it. */
-START_TEST(a_layer_whose_record_is_damaged_is_left_to_those_who_have_it)
+TEST(a_layer_whose_record_is_damaged_is_left_to_those_who_have_it)
 {
     scope(image_free) Oci__Image *first = have("l1", one, 2, TASK), *second = NULL;
     scope(text_free) char *folder = layer_folder(first, 0);
@@ -223,10 +214,9 @@ START_TEST(a_layer_whose_record_is_damaged_is_left_to_those_who_have_it)
     expect_text(second, "etc/motd", "two");
     expect_text(first, "etc/base", "base");
 }
-END_TEST
 
 /* As images were kept before layers were shared. */
-START_TEST(an_image_of_the_earlier_form_is_used_as_it_is)
+TEST(an_image_of_the_earlier_form_is_used_as_it_is)
 {
     scope(image_free) Oci__Image *image = have("l1", one, 2, NULL);
     scope(image_free) Oci__Image *old = NULL;
@@ -246,7 +236,6 @@ START_TEST(an_image_of_the_earlier_form_is_used_as_it_is)
     ck_assert_int_eq(image_release(world, TASK), 0);
     collect(true, 1);
 }
-END_TEST
 
 /* As after a power cut that came while an image was made. */
 static void seem_older(const Oci__Image *image, const char *motd)
@@ -260,7 +249,7 @@ static void seem_older(const Oci__Image *image, const char *motd)
     layout_write(etc, "base", motd);
 }
 
-START_TEST(a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_anew)
+TEST(a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_anew)
 {
     scope(image_free) Oci__Image *image = have("l1", one, 2, NULL), *again = NULL;
     scope(text_free) char *folder = image_folder(image);
@@ -277,7 +266,6 @@ START_TEST(a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_anew)
     again = have("l2", two, 2, TASK);
     expect_text(again, "etc/base", "base");
 }
-END_TEST
 
 static void tell_waiting(void *context, const struct image_progress *progress)
 {
@@ -304,7 +292,7 @@ static pid_t have_and_tell(const char *reference, int lock, int ends[2])
     return pid;
 }
 
-START_TEST(who_has_no_lock_declares_nobody_dead)
+TEST(who_has_no_lock_declares_nobody_dead)
 {
     scope(image_free) Oci__Image *image = have("l1", one, 2, NULL);
     scope(text_free) char *reference = world_layout("l2", NO_CONFIG, two, 2);
@@ -330,7 +318,6 @@ START_TEST(who_has_no_lock_declares_nobody_dead)
     ck_assert(!world_has(use));
     close(ends[0]);
 }
-END_TEST
 
 /* ---- death */
 
@@ -362,7 +349,7 @@ static void clear_up(void)
 }
 
 /* At whatever moment: what the dead one has left goes, and what it shares with others stays. */
-START_TEST(a_killed_pull_takes_no_layer_along)
+TEST(a_killed_pull_takes_no_layer_along)
 {
     scope(image_free) Oci__Image *stays = have("l2", two, 2, TASK_2);
     scope(text_free) char *reference = world_layout("l1", NO_CONFIG, one, 2);
@@ -379,7 +366,6 @@ START_TEST(a_killed_pull_takes_no_layer_along)
         expect_text(stays, "etc/base", "base");
     }
 }
-END_TEST
 
 /* A process for each image, which removes that and nothing else. */
 static void remove_each_beside(void)
@@ -401,7 +387,7 @@ static void remove_each_beside(void)
 }
 
 /* Each time one of them has the last use of what they share, and either may see it end. */
-START_TEST(images_that_go_at_once_leave_no_layer)
+TEST(images_that_go_at_once_leave_no_layer)
 {
     enum { IMAGES = 4, ROUNDS = 5 };
 
@@ -418,9 +404,8 @@ START_TEST(images_that_go_at_once_leave_no_layer)
         ck_assert_uint_eq(layer_count(), 0);
     }
 }
-END_TEST
 
-START_TEST(images_that_come_at_once_lay_out_their_base_once)
+TEST(images_that_come_at_once_lay_out_their_base_once)
 {
     scope(text_free) char *first = world_layout("l1", NO_CONFIG, one, 2);
     scope(text_free) char *second = world_layout("l2", NO_CONFIG, two, 2);
@@ -434,7 +419,6 @@ START_TEST(images_that_come_at_once_lay_out_their_base_once)
     ck_assert_uint_eq(layer_count(), 3);
     ck_assert_uint_eq(store_count(), 2);
 }
-END_TEST
 
 static void setup(void)
 {
@@ -442,29 +426,6 @@ static void setup(void)
     put_copier_before_skopeo();
 }
 
-int main(void)
-{
-    Suite *suite = suite_create("image_layers");
-    TCase *tc = tcase_create("image_layers");
-
-    tcase_set_timeout(tc, 60); /* 128 layers take a busy machine some time. */
-    tcase_add_checked_fixture(tc, setup, image_world_teardown);
-    tcase_add_test(tc, images_share_the_layers_they_have_in_common);
-    tcase_add_test(tc, an_image_knows_whose_its_files_are_beyond_65535);
-    tcase_add_test(tc, a_layer_goes_with_the_last_image_that_has_it);
-    tcase_add_test(tc, an_image_may_have_a_layer_twice);
-    tcase_add_test(tc, an_image_may_have_as_many_layers_as_docker_allows);
-    tcase_add_test(tc, what_is_there_counts_against_the_limit_too);
-    tcase_add_test(tc, a_layer_that_is_laid_out_is_not_fetched_again);
-    tcase_add_test(tc, but_it_is_if_its_blob_is_needed_after_all);
-    tcase_add_test(tc, an_image_without_one_of_its_layers_is_made_anew);
-    tcase_add_test(tc, a_layer_whose_record_is_damaged_is_left_to_those_who_have_it);
-    tcase_add_test(tc, an_image_of_the_earlier_form_is_used_as_it_is);
-    tcase_add_test(tc, a_layer_that_was_not_on_the_disk_for_sure_is_laid_out_anew);
-    tcase_add_test(tc, who_has_no_lock_declares_nobody_dead);
-    tcase_add_test(tc, a_killed_pull_takes_no_layer_along);
-    tcase_add_test(tc, images_that_go_at_once_leave_no_layer);
-    tcase_add_test(tc, images_that_come_at_once_lay_out_their_base_once);
-    suite_add_tcase(suite, tc);
-    return image_world_run(suite);
-}
+/* 128 layers take a busy machine some time. */
+SUITE(.timeout_s = 60, .set_up = setup, .tear_down = image_world_teardown,
+      .skip = image_world_missing);

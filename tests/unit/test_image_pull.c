@@ -31,7 +31,7 @@ static void say_once(void *context, const struct image_progress *progress)
 }
 
 /* Neither `ps` nor a file shows the password: only skopeo's input has it. */
-START_TEST(credentials_go_where_only_skopeo_sees_them)
+TEST(credentials_go_where_only_skopeo_sees_them)
 {
     scope(text_free) char *arguments = NULL, *input = NULL, *problem = NULL;
     struct image_request request = {
@@ -47,7 +47,6 @@ START_TEST(credentials_go_where_only_skopeo_sees_them)
     ck_assert_pstr_eq(arguments, "inspect --raw --authfile=/dev/stdin docker://h:1/a:latest\n");
     ck_assert_pstr_eq(input, "{\"auths\":{\"h:1\":{\"auth\":\"dXNlcjpwYXNz\"}}}");
 }
-END_TEST
 
 /* What the registry says the first two times, and how often it is asked. */
 static const struct {
@@ -63,7 +62,7 @@ static const struct {
     {"manifest unknown", 1},
 };
 
-START_TEST(a_registry_that_is_away_is_asked_again)
+TEST(a_registry_that_is_away_is_asked_again, .rows = ROWS(away))
 {
     scope(text_free) char *script = mem_format(
         "echo x >>calls; [ $(wc -l <calls) -lt 3 ] || { echo unauthorized >&2; exit 1; }\n"
@@ -80,9 +79,8 @@ START_TEST(a_registry_that_is_away_is_asked_again)
     ck_assert_uint_eq(strlen(calls), 2 * (size_t)away[_i].calls);
     ck_assert(away[_i].calls == 1 || strstr(problem, "unauthorized"));
 }
-END_TEST
 
-START_TEST(those_who_ask_at_once_cause_one_pull)
+TEST(those_who_ask_at_once_cause_one_pull)
 {
     enum { COUNT = 8 };
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1), *calls = NULL;
@@ -105,9 +103,8 @@ START_TEST(those_who_ask_at_once_cause_one_pull)
     calls = read_text(world, "calls");
     ck_assert_pstr_eq(calls, "inspect\ncopy\ninspect\n"); /* Is it still the same? */
 }
-END_TEST
 
-START_TEST(only_so_many_are_fetched_at_once)
+TEST(only_so_many_are_fetched_at_once)
 {
     enum { COUNT = 5, AT_ONCE = 2 };
     Oci__Settings settings = OCI__SETTINGS__INIT;
@@ -143,10 +140,9 @@ START_TEST(only_so_many_are_fetched_at_once)
     ck_assert_int_ge(most, 1);
     ck_assert_int_le(most, AT_ONCE);
 }
-END_TEST
 
 /* Neither for those who want other images, nor for long if what is there will do. */
-START_TEST(a_silent_registry_holds_nobody_up)
+TEST(a_silent_registry_holds_nobody_up)
 {
     scope(text_free) char *silent = world_layout("silent", NO_CONFIG, other, 1);
     scope(text_free) char *good = world_layout("good", NO_CONFIG, plain, 1);
@@ -172,9 +168,8 @@ START_TEST(a_silent_registry_holds_nobody_up)
     ck_assert_int_eq(kill(pid, SIGKILL), 0);
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
 }
-END_TEST
 
-START_TEST(an_answer_serves_all_tasks_that_were_there_by_then)
+TEST(an_answer_serves_all_tasks_that_were_there_by_then)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1), *problem = NULL;
     scope(text_free) char *early = world_path("tasks/" TASK), *late = world_path("tasks/" TASK_2);
@@ -192,10 +187,9 @@ START_TEST(an_answer_serves_all_tasks_that_were_there_by_then)
     problem = world_acquire(reference, TASK_2, &image);
     ck_assert_ptr_nonnull(problem);
 }
-END_TEST
 
 /* At whatever moment that is: the next one finds all or nothing, and clears up. */
-START_TEST(a_killed_pull_leaves_nothing_half)
+TEST(a_killed_pull_leaves_nothing_half)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
 
@@ -211,22 +205,7 @@ START_TEST(a_killed_pull_leaves_nothing_half)
         collect(true, 1);
     }
 }
-END_TEST
 
-int main(void)
-{
-    Suite *suite = suite_create("image_pull");
-    TCase *tc = tcase_create("image_pull");
-
-    tcase_set_timeout(tc, 60); /* On a busy machine skopeo takes its time. */
-    tcase_add_checked_fixture(tc, image_world_setup, image_world_teardown);
-    tcase_add_test(tc, credentials_go_where_only_skopeo_sees_them);
-    tcase_add_loop_test(tc, a_registry_that_is_away_is_asked_again, 0, sizeof away / sizeof *away);
-    tcase_add_test(tc, those_who_ask_at_once_cause_one_pull);
-    tcase_add_test(tc, only_so_many_are_fetched_at_once);
-    tcase_add_test(tc, a_silent_registry_holds_nobody_up);
-    tcase_add_test(tc, an_answer_serves_all_tasks_that_were_there_by_then);
-    tcase_add_test(tc, a_killed_pull_leaves_nothing_half);
-    suite_add_tcase(suite, tc);
-    return image_world_run(suite);
-}
+/* On a busy machine skopeo takes its time. */
+SUITE(.timeout_s = 60, .set_up = image_world_setup, .tear_down = image_world_teardown,
+      .skip = image_world_missing);

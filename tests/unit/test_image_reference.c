@@ -1,4 +1,5 @@
 #include "server/worker/images/image_reference.h"
+#include "tests/unit/cases.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -45,7 +46,7 @@ static const struct {
     {"dir:/srv/busybox", NULL, NULL, NULL, NULL},
 };
 
-START_TEST(a_reference_is_read_as_docker_does)
+TEST(a_reference_is_read_as_docker_does, .rows = ROWS(cases))
 {
     struct image_reference reference;
     bool is_one = image_reference_parse(cases[_i].text, &reference);
@@ -59,9 +60,8 @@ START_TEST(a_reference_is_read_as_docker_does)
     ck_assert_pstr_eq(reference.digest, cases[_i].digest);
     image_reference_fini(&reference);
 }
-END_TEST
 
-START_TEST(an_image_may_come_another_way_under_its_name)
+TEST(an_image_may_come_another_way_under_its_name)
 {
     struct image_reference reference;
 
@@ -71,22 +71,4 @@ START_TEST(an_image_may_come_another_way_under_its_name)
     ck_assert_str_eq(reference.source, "docker://127.0.0.1:61000/a/b:v1");
     ck_assert_str_eq(reference.host, "127.0.0.1:61000");
     image_reference_fini(&reference);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("image_reference");
-    TCase *tc = tcase_create("image_reference");
-    SRunner *runner;
-    int failed;
-
-    tcase_add_test(tc, an_image_may_come_another_way_under_its_name);
-    tcase_add_loop_test(tc, a_reference_is_read_as_docker_does, 0, sizeof cases / sizeof *cases);
-    suite_add_tcase(suite, tc);
-    runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
 }

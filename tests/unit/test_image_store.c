@@ -8,7 +8,7 @@ static void remove_layout(const char *name)
     ck_assert_int_eq(tree_remove(path), 0);
 }
 
-START_TEST(an_image_says_how_to_run_it)
+TEST(an_image_says_how_to_run_it)
 {
     static const char config[] =
         "{\"Entrypoint\":[\"/bin/a\",\"-b\"],\"Cmd\":[\"c\"],\"Env\":[\"A=1\"],\"User\":\"1:2\","
@@ -32,7 +32,6 @@ START_TEST(an_image_says_how_to_run_it)
     ck_assert_str_eq(image->volumes[0], "/data");
     ck_assert_str_eq(image->exposed_ports[0], "80/tcp");
 }
-END_TEST
 
 static const struct {
     Oci__PullBehavior behavior;
@@ -45,7 +44,7 @@ static const struct {
     {OCI__PULL_BEHAVIOR__PREFER_CACHED, "hello", "hello"},
 };
 
-START_TEST(the_source_is_asked_as_the_worker_is_told)
+TEST(the_source_is_asked_as_the_worker_is_told, .rows = ROWS(behaviors))
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
 
@@ -58,7 +57,6 @@ START_TEST(the_source_is_asked_as_the_worker_is_told)
     setenv("PATH", "/nowhere", 1); /* No program can be started now. */
     expect_motd(reference, behaviors[_i].gone);
 }
-END_TEST
 
 static const struct {
     const char *reference;
@@ -69,7 +67,7 @@ static const struct {
     {"127.0.0.1:1/a", "CannotPullContainerError: failed to resolve ref 127.0.0.1:1/a:latest: "},
 };
 
-START_TEST(what_is_wrong_is_told_as_ecs_does)
+TEST(what_is_wrong_is_told_as_ecs_does, .rows = ROWS(problems))
 {
     Oci__Settings settings = OCI__SETTINGS__INIT;
     scope(text_free) char *problem = NULL;
@@ -82,10 +80,9 @@ START_TEST(what_is_wrong_is_told_as_ecs_does)
     ck_assert_msg(!strncmp(problem, problems[_i].problem, strlen(problems[_i].problem)), "%s",
                   problem);
 }
-END_TEST
 
 /* The layout still has its blobs. */
-START_TEST(an_image_whose_tag_was_moved_is_found_by_its_digest)
+TEST(an_image_whose_tag_was_moved_is_found_by_its_digest)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(image_free) Oci__Image *before = world_image(reference, TASK), *after = NULL;
@@ -106,9 +103,8 @@ START_TEST(an_image_whose_tag_was_moved_is_found_by_its_digest)
     ck_assert_msg(strstr(problem, "CannotPullContainerError: manifest for oci:") != NULL, "%s",
                   problem);
 }
-END_TEST
 
-START_TEST(an_image_in_use_is_not_removed)
+TEST(an_image_in_use_is_not_removed)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(text_free) char *task = world_path("tasks/" TASK_2);
@@ -126,7 +122,6 @@ START_TEST(an_image_in_use_is_not_removed)
     ck_assert_uint_eq(world_count("images/by-name"), 0);
     image_free(world_image(reference, TASK));
 }
-END_TEST
 
 /* As if it had last been used that long ago. */
 static void age(const Oci__Image *image, time_t seconds)
@@ -149,7 +144,7 @@ static const struct {
     {1, 3 * 3600, 2 * 3600, true, true},
 };
 
-START_TEST(unused_images_go_after_a_while)
+TEST(unused_images_go_after_a_while, .rows = ROWS(ages))
 {
     scope(text_free) char *one = world_layout("l1", NO_CONFIG, plain, 1);
     scope(text_free) char *two = world_layout("l2", NO_CONFIG, other, 1);
@@ -166,7 +161,6 @@ START_TEST(unused_images_go_after_a_while)
     ck_assert_int_eq(image_is_there(old), ages[_i].old_stays);
     ck_assert_int_eq(image_is_there(young), ages[_i].young_stays);
 }
-END_TEST
 
 /* ---- damage */
 
@@ -196,7 +190,7 @@ static void discard(const Oci__Image *image)
     ck_assert_int_eq(image_discard(&store, strchr(image->digest, ':') + 1), 0);
 }
 
-START_TEST(a_damaged_layer_is_fetched_again)
+TEST(a_damaged_layer_is_fetched_again)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(image_free) Oci__Image *image = world_image(reference, NULL);
@@ -205,9 +199,8 @@ START_TEST(a_damaged_layer_is_fetched_again)
     discard(image);
     expect_motd(reference, "hello");
 }
-END_TEST
 
-START_TEST(an_image_whose_record_is_damaged_is_made_anew)
+TEST(an_image_whose_record_is_damaged_is_made_anew)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(image_free) Oci__Image *image = world_image(reference, TASK);
@@ -217,9 +210,8 @@ START_TEST(an_image_whose_record_is_damaged_is_made_anew)
     layout_write(folder, "image", "what is this");
     expect_motd(reference, "hello");
 }
-END_TEST
 
-START_TEST(one_that_is_damaged_at_its_source_is_refused)
+TEST(one_that_is_damaged_at_its_source_is_refused)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(text_free) char *problem = NULL;
@@ -231,7 +223,6 @@ START_TEST(one_that_is_damaged_at_its_source_is_refused)
     ck_assert_msg(strstr(problem, "damaged at its source") != NULL, "%s", problem);
     ck_assert_uint_eq(store_count(), 0);
 }
-END_TEST
 
 /* ---- space */
 
@@ -249,7 +240,7 @@ static char *large_layout(const char *name, uint32_t seed)
     return world_layout(name, NO_CONFIG, layers, 1);
 }
 
-START_TEST(an_image_that_is_there_needs_no_space)
+TEST(an_image_that_is_there_needs_no_space)
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1);
     scope(text_free) char *path = world_path("images");
@@ -266,9 +257,8 @@ START_TEST(an_image_that_is_there_needs_no_space)
     free(world_layout("l", NO_CONFIG, other, 1)); /* There is no room for this one. */
     expect_motd(reference, "hello");
 }
-END_TEST
 
-START_TEST(a_full_disk_is_made_room_on)
+TEST(a_full_disk_is_made_room_on)
 {
     scope(text_free) char *one = large_layout("l1", 1), *two = large_layout("l2", 2);
     scope(text_free) char *path = world_path("images"), *problem = NULL;
@@ -288,7 +278,6 @@ START_TEST(a_full_disk_is_made_room_on)
     ck_assert_ptr_nonnull(problem);
     ck_assert_msg(strcasestr(problem, "no space left") != NULL, "%s", problem);
 }
-END_TEST
 
 static void teardown(void)
 {
@@ -298,26 +287,6 @@ static void teardown(void)
     image_world_teardown();
 }
 
-int main(void)
-{
-    Suite *suite = suite_create("image_store");
-    TCase *tc = tcase_create("image_store");
-
-    tcase_set_timeout(tc, 60); /* On a busy machine skopeo takes its time. */
-    tcase_add_checked_fixture(tc, image_world_setup, teardown);
-    tcase_add_test(tc, an_image_says_how_to_run_it);
-    tcase_add_loop_test(tc, the_source_is_asked_as_the_worker_is_told, 0,
-                        sizeof behaviors / sizeof *behaviors);
-    tcase_add_loop_test(tc, what_is_wrong_is_told_as_ecs_does, 0,
-                        sizeof problems / sizeof *problems);
-    tcase_add_test(tc, an_image_whose_tag_was_moved_is_found_by_its_digest);
-    tcase_add_test(tc, an_image_in_use_is_not_removed);
-    tcase_add_loop_test(tc, unused_images_go_after_a_while, 0, sizeof ages / sizeof *ages);
-    tcase_add_test(tc, a_damaged_layer_is_fetched_again);
-    tcase_add_test(tc, an_image_whose_record_is_damaged_is_made_anew);
-    tcase_add_test(tc, one_that_is_damaged_at_its_source_is_refused);
-    tcase_add_test(tc, an_image_that_is_there_needs_no_space);
-    tcase_add_test(tc, a_full_disk_is_made_room_on);
-    suite_add_tcase(suite, tc);
-    return image_world_run(suite);
-}
+/* On a busy machine skopeo takes its time. */
+SUITE(.timeout_s = 60, .set_up = image_world_setup, .tear_down = teardown,
+      .skip = image_world_missing);

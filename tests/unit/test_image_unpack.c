@@ -162,20 +162,18 @@ static size_t count_layers(const struct row *row)
     return count;
 }
 
-START_TEST(an_image_stays_within_its_root)
+TEST(an_image_stays_within_its_root, .rows = ROWS(rows))
 {
     expect_confined(&rows[_i], rows[_i].layers, count_layers(&rows[_i]), true);
 }
-END_TEST
 
-START_TEST(a_layer_may_need_those_below_it)
+TEST(a_layer_may_need_those_below_it, .rows = ROWS(leaning))
 {
     expect_confined(&leaning[_i], leaning[_i].layers, count_layers(&leaning[_i]), false);
 }
-END_TEST
 
 /* With one on top that cannot be by itself, layers are laid one over the other: nothing differs. */
-START_TEST(and_does_so_in_one_directory)
+TEST(and_does_so_in_one_directory, .rows = ROWS(rows))
 {
     struct layout_entry layers[5][LAYOUT_ENTRIES] = {0};
     size_t count = count_layers(&rows[_i]);
@@ -185,9 +183,8 @@ START_TEST(and_does_so_in_one_directory)
     layers[count + 1][0] = (struct layout_entry)HARD_LINK("link", "last");
     expect_confined(&rows[_i], layers, count + 2, false);
 }
-END_TEST
 
-START_TEST(files_keep_their_owner_mode_and_time)
+TEST(files_keep_their_owner_mode_and_time)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
         {{.path = "su",
@@ -211,7 +208,6 @@ START_TEST(files_keep_their_owner_mode_and_time)
     ck_assert_int_eq(st.st_mode, S_IFDIR | 01777);
     ck_assert_int_eq(st.st_mtime, 1000000000);
 }
-END_TEST
 
 static const struct {
     struct layout_entry layers[2][LAYOUT_ENTRIES];
@@ -227,7 +223,7 @@ static const struct {
     {{{{.path = "a", .type = AE_IFDIR, .mode = 01777}}, {HAS("a/.wh.b", "")}}, 01777, false},
 };
 
-START_TEST(a_directory_stays_what_it_is_if_a_layer_only_goes_through)
+TEST(a_directory_stays_what_it_is_if_a_layer_only_goes_through, .rows = ROWS(ways))
 {
     scope(text_free) char *reference = world_layout("l", NO_CONFIG, ways[_i].layers, 2);
     scope(image_free) Oci__Image *image = world_image(reference, TASK);
@@ -238,10 +234,9 @@ START_TEST(a_directory_stays_what_it_is_if_a_layer_only_goes_through)
     ck_assert_int_eq(st.st_mode, S_IFDIR | ways[_i].mode);
     ck_assert_int_eq(image->shares_layers, ways[_i].shares);
 }
-END_TEST
 
 /* Overlayfs lists them in a directory that is there only once, unless it is told. */
-START_TEST(what_hides_nothing_is_not_seen)
+TEST(what_hides_nothing_is_not_seen)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
         {HAS("a", "1")}, {FOLDER("b"), HAS("b/.wh.c", ""), HAS("b/d", "2")}};
@@ -256,10 +251,9 @@ START_TEST(what_hides_nothing_is_not_seen)
     ck_assert_uint_eq(names.count, 1);
     ck_assert_str_eq(names.list[0], "d");
 }
-END_TEST
 
 /* As `umoci insert` makes them. */
-START_TEST(a_layer_may_end_with_its_last_file)
+TEST(a_layer_may_end_with_its_last_file)
 {
     static const struct layout_entry layers[][LAYOUT_ENTRIES] = {
         {HAS("a", "1"), {.path = "b", .type = AE_IFREG, .text = "two", .last = true}},
@@ -271,10 +265,9 @@ START_TEST(a_layer_may_end_with_its_last_file)
     ck_assert_pstr_eq(b, "two");
     ck_assert_pstr_eq(d, "four");
 }
-END_TEST
 
 /* 8 EiB of nothing take no space; a megabyte of something does. */
-START_TEST(an_image_may_not_be_larger_than_allowed)
+TEST(an_image_may_not_be_larger_than_allowed)
 {
     static char text[1 << 20];
     const struct layout_entry layers[][LAYOUT_ENTRIES] = {{HAS("a", text)}};
@@ -289,7 +282,6 @@ START_TEST(an_image_may_not_be_larger_than_allowed)
     ck_assert_msg(strstr(problem, "more than the 1 MiB") != NULL, "%s", problem);
     ck_assert_uint_eq(world_count("images/making"), 0);
 }
-END_TEST
 
 /* OUTSIDE has one name, for the table's sake: those who run at the same time take turns. */
 static void take_turn(void)
@@ -315,22 +307,5 @@ static void teardown(void)
     image_world_teardown();
 }
 
-int main(void)
-{
-    Suite *suite = suite_create("image_unpack");
-    TCase *tc = tcase_create("image_unpack");
-
-    tcase_set_timeout(tc, 60); /* On a busy machine skopeo takes its time. */
-    tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_add_loop_test(tc, an_image_stays_within_its_root, 0, sizeof rows / sizeof *rows);
-    tcase_add_loop_test(tc, a_layer_may_need_those_below_it, 0, sizeof leaning / sizeof *leaning);
-    tcase_add_loop_test(tc, and_does_so_in_one_directory, 0, sizeof rows / sizeof *rows);
-    tcase_add_loop_test(tc, a_directory_stays_what_it_is_if_a_layer_only_goes_through, 0,
-                        sizeof ways / sizeof *ways);
-    tcase_add_test(tc, what_hides_nothing_is_not_seen);
-    tcase_add_test(tc, a_layer_may_end_with_its_last_file);
-    tcase_add_test(tc, files_keep_their_owner_mode_and_time);
-    tcase_add_test(tc, an_image_may_not_be_larger_than_allowed);
-    suite_add_tcase(suite, tc);
-    return image_world_run(suite);
-}
+/* On a busy machine skopeo takes its time. */
+SUITE(.timeout_s = 60, .set_up = setup, .tear_down = teardown, .skip = image_world_missing);

@@ -2,7 +2,6 @@
  * A follower that lacks what the others' logs have no more: it fetches an image of the state,
  * whatever breaks meanwhile, and is as the others are.
  */
-#include <dlfcn.h>
 #include <errno.h>
 #include <lmdb.h>
 #include <stdatomic.h>
@@ -24,18 +23,18 @@ static bool fills_then;         /* From then on the disk of `late` fills: */
 static atomic_long commits_yet; /* after so many commits, below zero: no more of them. */
 static atomic_bool disk_full;
 
-/* LMDB's own: what storage/env/env.c calls is this one. */
-int mdb_txn_commit(MDB_txn *txn)
+int __real_mdb_txn_commit(MDB_txn *txn);
+int __wrap_mdb_txn_commit(MDB_txn *txn);
+
+/* What storage/env/env.c calls in the place of LMDB's own. */
+int __wrap_mdb_txn_commit(MDB_txn *txn)
 {
-    static int (*real)(MDB_txn * txn);
     const char *path = "";
 
-    if (!real)
-        *(void **)&real = dlsym(RTLD_NEXT, "mdb_txn_commit");
     mdb_env_get_path(mdb_txn_env(txn), &path);
     if (!disk_full || !late || strncmp(path, late->base, strlen(late->base)) != 0 ||
         commits_yet-- > 0)
-        return real(txn);
+        return __real_mdb_txn_commit(txn);
     mdb_txn_abort(txn);
     return ENOSPC;
 }
@@ -130,16 +129,15 @@ static void check_level(void)
     ck_assert_int_ne(access(late->incoming, F_OK), 0); /* Nothing is left of the old state. */
 }
 
-START_TEST(a_late_follower_gets_the_state_and_goes_on)
+TEST(a_late_follower_gets_the_state_and_goes_on)
 {
     late->cut = false;
     check_level();
     ck_assert_uint_ge(chunks, 5);
 }
-END_TEST
 
 /* By when it has what was written while it fetched, and goes on being written. */
-START_TEST(who_adopted_an_image_is_sent_what_came_after_it_at_once) /* Rule 16. */
+TEST(who_adopted_an_image_is_sent_what_came_after_it_at_once) /* Rule 16. */
 {
     struct core_status of_late;
     uint64_t adopted_ms = 0;
@@ -160,9 +158,8 @@ START_TEST(who_adopted_an_image_is_sent_what_came_after_it_at_once) /* Rule 16. 
     ck_assert(is_level());
     ck_assert_uint_eq(chunks, of_one); /* It took no second image. */
 }
-END_TEST
 
-START_TEST(the_cluster_serves_meanwhile)
+TEST(the_cluster_serves_meanwhile)
 {
     struct core_status goal, of_late;
     int i = 0;
@@ -182,7 +179,6 @@ START_TEST(the_cluster_serves_meanwhile)
     check_level();
     ck_assert(has_cluster(late, "meanwhile0"));
 }
-END_TEST
 
 /* Every third frame about images is lost, whichever it is. */
 static bool loses_every_third(const Peer__PeerFrame *frame)
@@ -218,7 +214,7 @@ static void ask_as_removed_ones(struct server *server)
     }
 }
 
-START_TEST(those_who_are_members_no_more_keep_no_member_out)
+TEST(those_who_are_members_no_more_keep_no_member_out)
 {
     ask_as_removed_ones(leader());
     begun = 0;
@@ -237,7 +233,6 @@ START_TEST(those_who_are_members_no_more_keep_no_member_out)
     ck_assert_uint_eq(begun, 1);
     check_level();
 }
-END_TEST
 
 /* A leader that has no picture to give, for whatever reason. */
 static unsigned refused;
@@ -260,7 +255,7 @@ static bool refuses(const Peer__PeerFrame *frame)
     return true;
 }
 
-START_TEST(a_leader_without_a_picture_is_asked_again_but_not_all_the_time)
+TEST(a_leader_without_a_picture_is_asked_again_but_not_all_the_time)
 {
     uint64_t began_ms = now_ms;
 
@@ -273,15 +268,13 @@ START_TEST(a_leader_without_a_picture_is_asked_again_but_not_all_the_time)
     ck_assert_uint_gt(now_ms - began_ms, 4000);
     check_level();
 }
-END_TEST
 
-START_TEST(what_is_lost_is_asked_for_again)
+TEST(what_is_lost_is_asked_for_again)
 {
     world_loses = loses_every_third;
     late->cut = false;
     check_level();
 }
-END_TEST
 
 static bool has_seen(unsigned count)
 {
@@ -296,7 +289,7 @@ static void run_until_chunk(unsigned count)
 }
 
 /* The old state or the new one, never a mix: tear_down's checks look at it. */
-START_TEST(a_crash_at_any_chunk_leaves_the_old_state)
+TEST(a_crash_at_any_chunk_leaves_the_old_state, .first_row = 1, .rows = 8)
 {
     struct core_status before, after;
 
@@ -311,9 +304,8 @@ START_TEST(a_crash_at_any_chunk_leaves_the_old_state)
     ck_assert_uint_ge(after.applied_index, before.applied_index);
     check_level();
 }
-END_TEST
 
-START_TEST(a_new_leader_is_asked_when_the_old_one_is_gone)
+TEST(a_new_leader_is_asked_when_the_old_one_is_gone, .first_row = 1, .rows = 4)
 {
     struct server *old = leader();
 
@@ -326,9 +318,8 @@ START_TEST(a_new_leader_is_asked_when_the_old_one_is_gone)
     old->cut = false;
     check_level();
 }
-END_TEST
 
-START_TEST(a_leader_that_stopped_serving_is_asked_from_the_beginning)
+TEST(a_leader_that_stopped_serving_is_asked_from_the_beginning)
 {
     late->cut = false;
     run_until_chunk(3);
@@ -337,7 +328,6 @@ START_TEST(a_leader_that_stopped_serving_is_asked_from_the_beginning)
     late->cut = false;
     check_level();
 }
-END_TEST
 
 /* Bytes that no leader sends. */
 static bool turns_bits(const Peer__PeerFrame *frame)
@@ -348,14 +338,13 @@ static bool turns_bits(const Peer__PeerFrame *frame)
     return false;
 }
 
-START_TEST(a_damaged_chunk_is_refused_and_all_begins_again)
+TEST(a_damaged_chunk_is_refused_and_all_begins_again)
 {
     world_loses = turns_bits;
     late->cut = false;
     check_level();
     ck_assert_uint_ge(chunks, 8);
 }
-END_TEST
 
 /* Each chunk is whole, and what they come to is not what the leader read. */
 static bool changes_the_digest(const Peer__PeerFrame *frame)
@@ -374,7 +363,7 @@ static bool changes_the_digest(const Peer__PeerFrame *frame)
     return false;
 }
 
-START_TEST(an_image_that_is_another_is_not_adopted_and_all_begins_again)
+TEST(an_image_that_is_another_is_not_adopted_and_all_begins_again)
 {
     world_loses = changes_the_digest;
     late->cut = false;
@@ -383,7 +372,6 @@ START_TEST(an_image_that_is_another_is_not_adopted_and_all_begins_again)
     check_level();
     ck_assert_uint_ge(chunks, 12);
 }
-END_TEST
 
 static bool has_seen_last(void)
 {
@@ -407,7 +395,8 @@ static void ask_stale(struct server *server)
  * again, or the core shut: on the old state, or on the new one. */
 enum { WRITING_THE_LAST_CHUNK, MAKING_IT_OURS, OPENING_IT, COMMITS };
 
-START_TEST(a_disk_that_is_full_as_an_image_is_adopted_shuts_the_core_until_there_is_space)
+TEST(a_disk_that_is_full_as_an_image_is_adopted_shuts_the_core_until_there_is_space,
+     .rows = COMMITS)
 {
     struct core_status status;
 
@@ -426,10 +415,9 @@ START_TEST(a_disk_that_is_full_as_an_image_is_adopted_shuts_the_core_until_there
     disk_full = false;
     check_level();
 }
-END_TEST
 
 /* It is in the way of the adoption, which stays due, and the disk is full when it has gone. */
-START_TEST(a_slow_reader_and_then_a_full_disk_put_an_adoption_off)
+TEST(a_slow_reader_and_then_a_full_disk_put_an_adoption_off)
 {
     scope(txn_abort) struct txn *reader = NULL;
     struct core_status before, after;
@@ -452,10 +440,9 @@ START_TEST(a_slow_reader_and_then_a_full_disk_put_an_adoption_off)
     disk_full = false;
     check_level();
 }
-END_TEST
 
 /* Whatever the core wants of it meanwhile, work that is under way ends first. */
-START_TEST(work_that_is_of_no_use_any_more_is_let_end)
+TEST(work_that_is_of_no_use_any_more_is_let_end, .in = "beside", .first_row = 1, .rows = 8)
 {
     world_work_ms = 700; /* Longer than an election. */
     late->cut = false;
@@ -468,43 +455,6 @@ START_TEST(work_that_is_of_no_use_any_more_is_let_end)
     world_work_ms = 1;
     check_level();
 }
-END_TEST
 
-static TCase *cases(const char *name, void (*set_up_world)(void))
-{
-    TCase *tc = tcase_create(name);
-
-    tcase_add_checked_fixture(tc, set_up_world, tear_down);
-    tcase_add_test(tc, a_late_follower_gets_the_state_and_goes_on);
-    tcase_add_test(tc, who_adopted_an_image_is_sent_what_came_after_it_at_once);
-    tcase_add_test(tc, the_cluster_serves_meanwhile);
-    tcase_add_test(tc, those_who_are_members_no_more_keep_no_member_out);
-    tcase_add_test(tc, a_leader_without_a_picture_is_asked_again_but_not_all_the_time);
-    tcase_add_test(tc, what_is_lost_is_asked_for_again);
-    tcase_add_loop_test(tc, a_crash_at_any_chunk_leaves_the_old_state, 1, 8);
-    tcase_add_loop_test(tc, a_new_leader_is_asked_when_the_old_one_is_gone, 1, 4);
-    tcase_add_test(tc, a_leader_that_stopped_serving_is_asked_from_the_beginning);
-    tcase_add_test(tc, a_damaged_chunk_is_refused_and_all_begins_again);
-    tcase_add_test(tc, an_image_that_is_another_is_not_adopted_and_all_begins_again);
-    tcase_add_loop_test(
-        tc, a_disk_that_is_full_as_an_image_is_adopted_shuts_the_core_until_there_is_space, 0,
-        COMMITS);
-    tcase_add_test(tc, a_slow_reader_and_then_a_full_disk_put_an_adoption_off);
-    return tc;
-}
-
-int main(void)
-{
-    Suite *suite = suite_create("images");
-    TCase *tc = cases("beside", set_up_beside);
-    SRunner *runner = srunner_create(suite);
-    int failed;
-
-    tcase_add_loop_test(tc, work_that_is_of_no_use_any_more_is_let_end, 1, 8);
-    suite_add_tcase(suite, cases("images", set_up_late));
-    suite_add_tcase(suite, tc);
-    srunner_run_all(runner, CK_NORMAL);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed ? EXIT_FAILURE : EXIT_SUCCESS;
-}
+SUITE(.set_up = set_up_late, .tear_down = tear_down);
+CASE("beside", .set_up = set_up_beside, .tear_down = tear_down, .repeats_suite = true);

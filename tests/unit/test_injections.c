@@ -73,7 +73,7 @@ static void tell(size_t author, uint32_t part, char *problem)
     fis_pass(0);
 }
 
-START_TEST(latency_has_its_defaults_and_sources)
+TEST(latency_has_its_defaults_and_sources)
 {
     struct fis_id id = run_experiment(LATENCY("10.1.2.3/16, 10.0.0.9"));
     const Impair__Packets *packets = look()->fault->packets;
@@ -86,9 +86,8 @@ START_TEST(latency_has_its_defaults_and_sources)
     ck_assert_uint_eq(packets->peers[0]->address, 0x0a010000);
     ck_assert_uint_eq(packets->peers[1]->bits, 32);
 }
-END_TEST
 
-START_TEST(sources_that_mean_nothing_are_refused)
+TEST(sources_that_mean_nothing_are_refused)
 {
     take_steps({"POST /experimentTemplates",
                 "{" AS_CHAOS "," UNGUARDED "," LATENCY("example.org") "}", 400,
@@ -98,9 +97,8 @@ START_TEST(sources_that_mean_nothing_are_refused)
     ck_assert_state(run_experiment(LATENCY("nowhere")), "a", "failed", "no zone that has workers");
     ck_assert_ptr_null(look());
 }
-END_TEST
 
-START_TEST(a_black_hole_loses_all_of_a_port)
+TEST(a_black_hole_loses_all_of_a_port)
 {
     run_experiment(
         IN_TASKS("network-blackhole-port",
@@ -109,9 +107,8 @@ START_TEST(a_black_hole_loses_all_of_a_port)
     ck_assert_uint_eq(injection->fault->packets->protocol, 17);
     ck_assert(injection->fault->packets->is_ingress);
 }
-END_TEST
 
-START_TEST(workers_are_told_when_the_manager_has_agreed)
+TEST(workers_are_told_when_the_manager_has_agreed)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
@@ -125,9 +122,8 @@ START_TEST(workers_are_told_when_the_manager_has_agreed)
     ck_assert_state(id, NULL, "completed", "");
     ck_assert_ptr_null(look());
 }
-END_TEST
 
-START_TEST(a_machine_s_problem_fails_the_action)
+TEST(a_machine_s_problem_fails_the_action)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
@@ -136,9 +132,8 @@ START_TEST(a_machine_s_problem_fails_the_action)
     ck_assert_state(id, "a", "failed", "Manager m1: it came back.");
     ck_assert_ptr_null(look());
 }
-END_TEST
 
-START_TEST(nobody_reports_for_another_and_silence_is_a_failure)
+TEST(nobody_reports_for_another_and_silence_is_a_failure)
 {
     struct fis_id id = run_experiment(POWER_CUT);
 
@@ -149,28 +144,13 @@ START_TEST(nobody_reports_for_another_and_silence_is_a_failure)
     fis_pass(INJECTION_BEGIN_MS + 1000);
     ck_assert_state(id, "a", "failed", "Manager m1: it has not said that the fault has begun.");
 }
-END_TEST
 
-START_TEST(a_worker_has_to_allow_faults)
+TEST(a_worker_has_to_allow_faults)
 {
     cluster_capability = NULL;
     register_worker_of(1, "");
     ck_assert_state(run_experiment(POWER_CUT), "a", "failed", "start it with --fault-injection");
     ck_assert_ptr_null(look());
 }
-END_TEST
 
-int main(void)
-{
-    TCase *all = tcase_create("all");
-
-    tcase_add_checked_fixture(all, set_up, tear_down);
-    tcase_add_test(all, latency_has_its_defaults_and_sources);
-    tcase_add_test(all, sources_that_mean_nothing_are_refused);
-    tcase_add_test(all, a_black_hole_loses_all_of_a_port);
-    tcase_add_test(all, workers_are_told_when_the_manager_has_agreed);
-    tcase_add_test(all, a_machine_s_problem_fails_the_action);
-    tcase_add_test(all, nobody_reports_for_another_and_silence_is_a_failure);
-    tcase_add_test(all, a_worker_has_to_allow_faults);
-    return run_cases("injections", all);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

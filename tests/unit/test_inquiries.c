@@ -108,7 +108,7 @@ static const char *answer_of(size_t manager)
     return part->has_answered ? buffer_text((struct buffer *)(uintptr_t)&part->response) : NULL;
 }
 
-START_TEST(each_manager_answers)
+TEST(each_manager_answers)
 {
     ask();
     loop_until(done == 1);
@@ -117,9 +117,8 @@ START_TEST(each_manager_answers)
     ck_assert_str_eq(answer_of(3), "Count(all) at 3");
     ck_assert_str_eq(asked.parts[2].name, "m3");
 }
-END_TEST
 
-START_TEST(who_cannot_be_asked_is_named_at_once)
+TEST(who_cannot_be_asked_is_named_at_once)
 {
     uint64_t begun_ms = uv_now(&loop);
 
@@ -132,9 +131,8 @@ START_TEST(who_cannot_be_asked_is_named_at_once)
     ck_assert_ptr_null(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
 }
-END_TEST
 
-START_TEST(who_fails_or_is_lost_meanwhile_is_not_waited_for)
+TEST(who_fails_or_is_lost_meanwhile_is_not_waited_for)
 {
     managers[2].fails = true;
     managers[3].is_silent = true;
@@ -147,9 +145,8 @@ START_TEST(who_fails_or_is_lost_meanwhile_is_not_waited_for)
     ck_assert_ptr_null(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
 }
-END_TEST
 
-START_TEST(who_is_silent_is_waited_for_so_long)
+TEST(who_is_silent_is_waited_for_so_long)
 {
     uint64_t begun_ms = uv_now(&loop);
 
@@ -160,9 +157,8 @@ START_TEST(who_is_silent_is_waited_for_so_long)
     ck_assert_ptr_nonnull(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
 }
-END_TEST
 
-START_TEST(what_is_told_needs_a_majority)
+TEST(what_is_told_needs_a_majority)
 {
     uint64_t begun_ms = uv_now(&loop);
 
@@ -174,9 +170,8 @@ START_TEST(what_is_told_needs_a_majority)
     ck_assert_ptr_nonnull(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
 }
-END_TEST
 
-START_TEST(what_is_asked_when_it_closes_is_done)
+TEST(what_is_asked_when_it_closes_is_done)
 {
     managers[3].is_silent = true;
     ask();
@@ -185,19 +180,5 @@ START_TEST(what_is_asked_when_it_closes_is_done)
     managers[1].inquiries = NULL;
     ck_assert_uint_eq(done, 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("inquiries");
-
-    tcase_set_timeout(tc, 20);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_manager_answers);
-    tcase_add_test(tc, who_cannot_be_asked_is_named_at_once);
-    tcase_add_test(tc, who_fails_or_is_lost_meanwhile_is_not_waited_for);
-    tcase_add_test(tc, who_is_silent_is_waited_for_so_long);
-    tcase_add_test(tc, what_is_told_needs_a_majority);
-    tcase_add_test(tc, what_is_asked_when_it_closes_is_done);
-    return run_cases("inquiries", tc);
-}
+SUITE(.timeout_s = 20, .set_up = set_up, .tear_down = tear_down);

@@ -77,7 +77,7 @@ static void spoil(long at)
     close(fd);
 }
 
-START_TEST(batches_are_read_back_in_order)
+TEST(batches_are_read_back_in_order)
 {
     write_text(7, "one");
     write_text(7, "two");
@@ -88,9 +88,8 @@ START_TEST(batches_are_read_back_in_order)
     write_text(7, "three");
     ck_reads(7, "one,two,three,");
 }
-END_TEST
 
-START_TEST(a_commit_makes_them_void)
+TEST(a_commit_makes_them_void)
 {
     write_text(7, "one");
     write_text(7, "two");
@@ -102,9 +101,8 @@ START_TEST(a_commit_makes_them_void)
     write_text(9, "four");
     ck_reads(9, "four,");
 }
-END_TEST
 
-START_TEST(the_last_one_may_be_cut_short)
+TEST(the_last_one_may_be_cut_short)
 {
     write_text(7, "one");
     write_text(7, "two");
@@ -113,9 +111,8 @@ START_TEST(the_last_one_may_be_cut_short)
     write_text(7, "again");
     ck_reads(7, "one,again,");
 }
-END_TEST
 
-START_TEST(one_before_another_may_not)
+TEST(one_before_another_may_not)
 {
     write_text(7, "one");
     write_text(7, "two");
@@ -123,16 +120,14 @@ START_TEST(one_before_another_may_not)
     spoil(2 * PAGE + 37);
     ck_assert_int_eq(read_again(7), -EBADMSG);
 }
-END_TEST
 
-START_TEST(a_batch_of_a_transaction_to_come_says_that_commits_were_lost)
+TEST(a_batch_of_a_transaction_to_come_says_that_commits_were_lost)
 {
     write_text(7, "one");
     ck_assert_int_eq(read_again(6), -EBADMSG);
 }
-END_TEST
 
-START_TEST(what_has_no_room_is_not_written)
+TEST(what_has_no_room_is_not_written)
 {
     uint8_t *big = calloc(1, ROOM);
 
@@ -144,10 +139,9 @@ START_TEST(what_has_no_room_is_not_written)
     ck_assert_uint_eq(journal_count(journal), 1);
     free(big);
 }
-END_TEST
 
 /* A batch as another file has it, at the beginning of a page within one of ours. */
-START_TEST(bytes_that_a_user_sent_never_pass_for_a_batch)
+TEST(bytes_that_a_user_sent_never_pass_for_a_batch)
 {
     uint8_t big[3 * PAGE] = {0};
     int fd;
@@ -164,9 +158,8 @@ START_TEST(bytes_that_a_user_sent_never_pass_for_a_batch)
     spoil(PAGE + 40); /* Now pages are looked at one by one. */
     ck_reads(7, "");
 }
-END_TEST
 
-START_TEST(a_damaged_head_is_refused)
+TEST(a_damaged_head_is_refused)
 {
     spoil(17);
     ck_assert_int_eq(read_again(7), -EBADMSG);
@@ -175,9 +168,8 @@ START_TEST(a_damaged_head_is_refused)
     spoil(0);
     ck_assert_int_eq(read_again(7), -EBADMSG);
 }
-END_TEST
 
-START_TEST(a_file_without_a_whole_page_is_refused)
+TEST(a_file_without_a_whole_page_is_refused)
 {
     int fd = openat(dir_fd, "journal", O_RDWR);
 
@@ -185,9 +177,8 @@ START_TEST(a_file_without_a_whole_page_is_refused)
     close(fd);
     ck_assert_int_eq(read_again(7), -EBADMSG);
 }
-END_TEST
 
-START_TEST(a_shorter_file_has_less_room)
+TEST(a_shorter_file_has_less_room)
 {
     int fd = openat(dir_fd, "journal", O_RDWR);
 
@@ -198,9 +189,8 @@ START_TEST(a_shorter_file_has_less_room)
     ck_reads(7, "one,");
     ck_assert_int_eq(journal_write(journal, 7, (struct bytes){"x", 1}), JOURNAL_FULL);
 }
-END_TEST
 
-START_TEST(there_is_one_or_none)
+TEST(there_is_one_or_none)
 {
     struct journal *other = NULL;
 
@@ -210,9 +200,8 @@ START_TEST(there_is_one_or_none)
     ck_assert_int_eq(journal_open(dir_fd, true, &other), JOURNAL_ABSENT);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
-START_TEST(a_reader_sees_what_a_writer_wrote)
+TEST(a_reader_sees_what_a_writer_wrote)
 {
     struct journal *reader = NULL;
 
@@ -222,24 +211,5 @@ START_TEST(a_reader_sees_what_a_writer_wrote)
     ck_assert_str_eq(buffer_text(&seen), "one,");
     journal_free(reader);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("journal");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, batches_are_read_back_in_order);
-    tcase_add_test(tc, a_commit_makes_them_void);
-    tcase_add_test(tc, the_last_one_may_be_cut_short);
-    tcase_add_test(tc, one_before_another_may_not);
-    tcase_add_test(tc, a_batch_of_a_transaction_to_come_says_that_commits_were_lost);
-    tcase_add_test(tc, what_has_no_room_is_not_written);
-    tcase_add_test(tc, bytes_that_a_user_sent_never_pass_for_a_batch);
-    tcase_add_test(tc, a_damaged_head_is_refused);
-    tcase_add_test(tc, a_file_without_a_whole_page_is_refused);
-    tcase_add_test(tc, a_shorter_file_has_less_room);
-    tcase_add_test(tc, there_is_one_or_none);
-    tcase_add_test(tc, a_reader_sees_what_a_writer_wrote);
-    return run_cases("journal", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -142,16 +142,15 @@ static const struct {
      "{\"createdAt\":253402300799.000}"},
 };
 
-START_TEST(what_is_read_is_printed)
+TEST(what_is_read_is_printed, .rows = ROWS(echoes))
 {
     round_trip(echoes[_i].type, echoes[_i].json, echoes[_i].printed);
 }
-END_TEST
 
 #define SERIALIZATION COMMAND__ERROR_CODE__ERROR_SERIALIZATION
 #define PARAMETER     COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
 
-START_TEST(every_millisecond_is_read_as_itself)
+TEST(every_millisecond_is_read_as_itself)
 {
     for (int ms = 0; ms < 1000; ms++) {
         char text[64];
@@ -160,7 +159,6 @@ START_TEST(every_millisecond_is_read_as_itself)
         round_trip(&ecs__service_event__descriptor, text, text);
     }
 }
-END_TEST
 
 static const struct {
     const ProtobufCMessageDescriptor *type;
@@ -282,13 +280,12 @@ static void is_refused(const ProtobufCMessageDescriptor *type, struct bytes json
     ck_assert_msg(strncmp(problem->text, begins, strlen(begins)) == 0, "%s", problem->text);
 }
 
-START_TEST(what_does_not_fit_is_refused_and_named)
+TEST(what_does_not_fit_is_refused_and_named, .rows = ROWS(refusals))
 {
     is_refused(refusals[_i].type, text(refusals[_i].json), refusals[_i].code, refusals[_i].problem);
 }
-END_TEST
 
-START_TEST(what_is_unknown_is_refused_by_name_if_it_says_something)
+TEST(what_is_unknown_is_refused_by_name_if_it_says_something, .rows = ROWS(unknown))
 {
     scope(problem_free) Command__Problem *problem = NULL;
     scope(message_free) ProtobufCMessage *message = NULL;
@@ -302,7 +299,6 @@ START_TEST(what_is_unknown_is_refused_by_name_if_it_says_something)
     snprintf(expected, sizeof expected, "%s is not supported by Cais.", unknown[_i].member);
     is_refused(unknown[_i].type, text(unknown[_i].json), unknown[_i].code, expected);
 }
-END_TEST
 
 /* What comes of a text: the message, printed, or the problem. */
 static void outcome(struct bytes json, struct buffer *out)
@@ -334,7 +330,7 @@ static void reads_as_jansson_does(struct bytes json)
     free(rewritten);
 }
 
-START_TEST(long_strings_are_read_alike_wherever_a_special_byte_stands)
+TEST(long_strings_are_read_alike_wherever_a_special_byte_stands)
 {
     static const char *const specials[] = {"\\n", "\"", "\x1f", "\xc3\xa9", "\xc3"};
     static const char plain[] = "abcdefghijklmnopqrstuvwxyz";
@@ -349,9 +345,8 @@ START_TEST(long_strings_are_read_alike_wherever_a_special_byte_stands)
         }
     }
 }
-END_TEST
 
-START_TEST(any_change_of_a_byte_is_read_as_jansson_reads_it)
+TEST(any_change_of_a_byte_is_read_as_jansson_reads_it)
 {
     static const char bytes[] = "{}[]\":,\\ -0.eunt\x1f\xc3";
     char json[] =
@@ -370,7 +365,6 @@ START_TEST(any_change_of_a_byte_is_read_as_jansson_reads_it)
         reads_as_jansson_does((struct bytes){json, at + 1});
     }
 }
-END_TEST
 
 /* An unknown member with lists within lists. */
 static void nest(struct buffer *json, size_t depth)
@@ -381,7 +375,7 @@ static void nest(struct buffer *json, size_t depth)
     buffer_append_text(json, "}");
 }
 
-START_TEST(depth_is_bounded_even_where_it_is_ignored)
+TEST(depth_is_bounded_even_where_it_is_ignored)
 {
     scope(buffer_fini) struct buffer fits = {0}, deep = {0};
 
@@ -391,9 +385,8 @@ START_TEST(depth_is_bounded_even_where_it_is_ignored)
     is_refused(&ecs__tag__descriptor, text(buffer_text(&deep)), SERIALIZATION,
                "Request body holds more than");
 }
-END_TEST
 
-START_TEST(the_number_of_values_is_bounded)
+TEST(the_number_of_values_is_bounded)
 {
     scope(buffer_fini) struct buffer json = {0};
 
@@ -404,9 +397,8 @@ START_TEST(the_number_of_values_is_bounded)
     is_refused(&ecs__tag__descriptor, text(buffer_text(&json)), SERIALIZATION,
                "Request body holds more than");
 }
-END_TEST
 
-START_TEST(brackets_and_commas_in_strings_are_not_counted)
+TEST(brackets_and_commas_in_strings_are_not_counted)
 {
     scope(message_free) ProtobufCMessage *message = NULL;
     scope(buffer_fini) struct buffer json = {0};
@@ -418,9 +410,8 @@ START_TEST(brackets_and_commas_in_strings_are_not_counted)
     message = read_as(&ecs__tag__descriptor, buffer_text(&json));
     ck_assert_uint_eq(strlen(((Ecs__Tag *)message)->key), 2 * LIMIT_JSON_NODES + 1);
 }
-END_TEST
 
-START_TEST(a_body_may_be_as_large_as_the_limit_and_no_larger)
+TEST(a_body_may_be_as_large_as_the_limit_and_no_larger)
 {
     static char body[LIMIT_BODY_BYTES + 1];
 
@@ -432,9 +423,8 @@ START_TEST(a_body_may_be_as_large_as_the_limit_and_no_larger)
     body[LIMIT_BODY_BYTES] = '\0';
     round_trip(&ecs__tag__descriptor, body, "{}");
 }
-END_TEST
 
-START_TEST(a_user_s_text_in_a_problem_is_cut)
+TEST(a_user_s_text_in_a_problem_is_cut)
 {
     scope(buffer_fini) struct buffer json = {0};
     scope(problem_free) Command__Problem *problem = NULL;
@@ -449,7 +439,6 @@ START_TEST(a_user_s_text_in_a_problem_is_cut)
     ck_assert_uint_lt(strlen(problem->text), 300);
     ck_assert_ptr_nonnull(strstr(problem->text, "EXTERNAL"));
 }
-END_TEST
 
 static const struct {
     const char *raw;
@@ -466,16 +455,15 @@ static const struct {
     {"\xf0\x9f\x98\x80", "\"\xf0\x9f\x98\x80\""},
 };
 
-START_TEST(what_is_printed_is_always_utf8)
+TEST(what_is_printed_is_always_utf8, .rows = ROWS(bad_bytes))
 {
     scope(buffer_fini) struct buffer out = {0};
 
     json_print_text(bad_bytes[_i].raw, &out);
     ck_assert_str_eq(buffer_text(&out), bad_bytes[_i].printed);
 }
-END_TEST
 
-START_TEST(a_byte_is_printed_alike_wherever_it_stands)
+TEST(a_byte_is_printed_alike_wherever_it_stands, .first_row = 1, .rows = 256)
 {
     scope(buffer_fini) struct buffer alone = {0};
     char text[20] = {(char)_i};
@@ -493,9 +481,8 @@ START_TEST(a_byte_is_printed_alike_wherever_it_stands)
         ck_assert_str_eq(buffer_text(&out), expected);
     }
 }
-END_TEST
 
-START_TEST(printing_appends)
+TEST(printing_appends)
 {
     scope(buffer_fini) struct buffer out = {0};
     Ecs__Tag tag = ECS__TAG__INIT;
@@ -504,9 +491,8 @@ START_TEST(printing_appends)
     json_print(&tag.base, &out);
     ck_assert_str_eq(buffer_text(&out), "data: {}");
 }
-END_TEST
 
-START_TEST(values_from_a_newer_release_do_not_break_the_answer)
+TEST(values_from_a_newer_release_do_not_break_the_answer)
 {
     Ecs__Task task = ECS__TASK__INIT;
     scope(buffer_fini) struct buffer out = {0};
@@ -515,30 +501,4 @@ START_TEST(values_from_a_newer_release_do_not_break_the_answer)
     task.launch_type = (Ecs__LaunchType__Value)99;
     json_print(&task.base, &out);
     ck_assert_ptr_nonnull(strstr(buffer_text(&out), "\"launchType\":null"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("json");
-
-    tcase_add_loop_test(tc, what_is_read_is_printed, 0, sizeof echoes / sizeof echoes[0]);
-    tcase_add_test(tc, every_millisecond_is_read_as_itself);
-    tcase_add_loop_test(tc, what_does_not_fit_is_refused_and_named, 0,
-                        sizeof refusals / sizeof refusals[0]);
-    tcase_add_loop_test(tc, what_is_unknown_is_refused_by_name_if_it_says_something, 0,
-                        ROWS(unknown));
-    tcase_add_test(tc, long_strings_are_read_alike_wherever_a_special_byte_stands);
-    tcase_add_test(tc, any_change_of_a_byte_is_read_as_jansson_reads_it);
-    tcase_add_test(tc, depth_is_bounded_even_where_it_is_ignored);
-    tcase_add_test(tc, the_number_of_values_is_bounded);
-    tcase_add_test(tc, brackets_and_commas_in_strings_are_not_counted);
-    tcase_add_test(tc, a_body_may_be_as_large_as_the_limit_and_no_larger);
-    tcase_add_test(tc, a_user_s_text_in_a_problem_is_cut);
-    tcase_add_loop_test(tc, what_is_printed_is_always_utf8, 0,
-                        sizeof bad_bytes / sizeof bad_bytes[0]);
-    tcase_add_loop_test(tc, a_byte_is_printed_alike_wherever_it_stands, 1, 256);
-    tcase_add_test(tc, printing_appends);
-    tcase_add_test(tc, values_from_a_newer_release_do_not_break_the_answer);
-    return run_cases("proto", tc);
 }

@@ -111,7 +111,7 @@ static const struct {
     {"two-zones but *", "no two zones are left"},
 };
 
-START_TEST(what_is_refused_leaves_nothing)
+TEST(what_is_refused_leaves_nothing, .rows = ROWS(refusals))
 {
     const char *answer = inject(refusals[_i].statement);
 
@@ -119,9 +119,8 @@ START_TEST(what_is_refused_leaves_nothing)
                   answer);
     ck_assert_str_eq(in_force(), "");
 }
-END_TEST
 
-START_TEST(a_task_goes_on_when_the_last_pause_has_ended)
+TEST(a_task_goes_on_when_the_last_pause_has_ended)
 {
     scope(text_free) char *answer =
         mem_format("1 task of web in us-east-1b hangs (pid %d)\n", (int)web_b.program.pid);
@@ -140,9 +139,8 @@ START_TEST(a_task_goes_on_when_the_last_pause_has_ended)
     ck_assert_uint_eq(ledger_heal(lab.ledger, "pause", NULL), 1);
     ck_assert_int_eq(proc_state(&web_b.program), PROC_RUNNING);
 }
-END_TEST
 
-START_TEST(later_tasks_are_paused_but_not_stopped)
+TEST(later_tasks_are_paused_but_not_stopped)
 {
     struct staged later_db, later_web;
 
@@ -153,9 +151,8 @@ START_TEST(later_tasks_are_paused_but_not_stopped)
     await_state(&later_web.program, PROC_STOPPED);
     ck_assert_int_eq(proc_state(&later_db.program), PROC_RUNNING);
 }
-END_TEST
 
-START_TEST(cont_ends_a_stop_task_by_task)
+TEST(cont_ends_a_stop_task_by_task)
 {
     inject("stop web");
     await_state(&web_a.program, PROC_STOPPED);
@@ -173,9 +170,8 @@ START_TEST(cont_ends_a_stop_task_by_task)
     ck_assert_str_eq(inject("cont db"), "the tasks that were stopped have ended meanwhile\n");
     ck_assert_str_eq(in_force(), "");
 }
-END_TEST
 
-START_TEST(a_fault_ends_after_its_time_and_a_kill_at_once)
+TEST(a_fault_ends_after_its_time_and_a_kill_at_once)
 {
     inject("pause db for 1ms");
     inject("kill web on w1");
@@ -186,9 +182,8 @@ START_TEST(a_fault_ends_after_its_time_and_a_kill_at_once)
     await_state(&web_a.program, PROC_GONE);
     ck_assert_int_eq(proc_state(&web_a.supervisor), PROC_RUNNING);
 }
-END_TEST
 
-START_TEST(parts_have_the_tasks_of_their_whole_and_end_with_it)
+TEST(parts_have_the_tasks_of_their_whole_and_end_with_it)
 {
     struct fault *whole, *part;
 
@@ -206,9 +201,8 @@ START_TEST(parts_have_the_tasks_of_their_whole_and_end_with_it)
     ck_assert_int_eq(proc_state(&web_a.program), PROC_RUNNING);
     ck_assert_int_eq(proc_state(&web_b.program), PROC_RUNNING);
 }
-END_TEST
 
-START_TEST(a_full_ledger_still_takes_what_happens_once)
+TEST(a_full_ledger_still_takes_what_happens_once)
 {
     inject("stop web");
     for (int i = 1; i < LEDGER_FAULTS_MAX; i++)
@@ -217,7 +211,6 @@ START_TEST(a_full_ledger_still_takes_what_happens_once)
     ck_assert_ptr_null(strstr(inject("cont web"), "refused"));
     ck_assert_ptr_null(strstr(inject("pause db"), "refused"));
 }
-END_TEST
 
 /* ---- errands */
 
@@ -232,7 +225,7 @@ static void note_over(void *context, const char *problem)
     *(char **)context = mem_string(problem ? problem : "well");
 }
 
-START_TEST(an_order_waits_for_its_errands_and_one_that_fails_ends_its_fault)
+TEST(an_order_waits_for_its_errands_and_one_that_fails_ends_its_fault)
 {
     static char words[][8] = {"first", "second", "third"};
     scope(text_free) char *outcome = NULL, *of_other = NULL;
@@ -258,20 +251,5 @@ START_TEST(an_order_waits_for_its_errands_and_one_that_fails_ends_its_fault)
     json_decref(said);
     json_decref(other);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("ledger");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, what_is_refused_leaves_nothing, 0, ROWS(refusals));
-    tcase_add_test(tc, a_task_goes_on_when_the_last_pause_has_ended);
-    tcase_add_test(tc, later_tasks_are_paused_but_not_stopped);
-    tcase_add_test(tc, cont_ends_a_stop_task_by_task);
-    tcase_add_test(tc, a_fault_ends_after_its_time_and_a_kill_at_once);
-    tcase_add_test(tc, parts_have_the_tasks_of_their_whole_and_end_with_it);
-    tcase_add_test(tc, a_full_ledger_still_takes_what_happens_once);
-    tcase_add_test(tc, an_order_waits_for_its_errands_and_one_that_fails_ends_its_fault);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -27,7 +27,7 @@ static void tear_down(void)
     scratch_remove();
 }
 
-START_TEST(tasks_are_listed_by_worker_and_id_while_their_supervisors_live)
+TEST(tasks_are_listed_by_worker_and_id_while_their_supervisors_live)
 {
     struct staged late = stage_task("w2", '1', "web"), second = stage_task("w1", 'b', "");
     struct staged first = stage_task("w1", 'a', "db");
@@ -45,7 +45,6 @@ START_TEST(tasks_are_listed_by_worker_and_id_while_their_supervisors_live)
     ck_assert_ptr_null(roster_find(&roster, first.id));
     ck_assert_str_eq(roster_find(&roster, late.id)->service, "web");
 }
-END_TEST
 
 static const struct {
     State__TaskState state;
@@ -58,7 +57,7 @@ static const struct {
     {STATE__TASK_STATE__TASK_STOPPED, false, 0}, /* Its pid may be another's by now. */
 };
 
-START_TEST(programs_are_those_of_the_latest_state)
+TEST(programs_are_those_of_the_latest_state, .rows = ROWS(states))
 {
     struct staged task = stage_task("w1", 'a', "web");
 
@@ -70,9 +69,8 @@ START_TEST(programs_are_those_of_the_latest_state)
     ck_assert(roster.tasks[0].is_running == states[_i].is_running);
     ck_assert_uint_eq(roster.tasks[0].program_count, states[_i].programs);
 }
-END_TEST
 
-START_TEST(a_task_whose_spec_is_damaged_is_left_out)
+TEST(a_task_whose_spec_is_damaged_is_left_out)
 {
     struct staged task = stage_task("w1", 'a', "web");
     scope(text_free) char *spec = mem_format("%s/w1/tasks/%s/spec", scratch, task.id);
@@ -85,15 +83,5 @@ START_TEST(a_task_whose_spec_is_damaged_is_left_out)
     ck_assert_uint_eq(roster.count, 1);
     ck_assert_ptr_null(roster_find(&roster, task.id));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("roster");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, tasks_are_listed_by_worker_and_id_while_their_supervisors_live);
-    tcase_add_loop_test(tc, programs_are_those_of_the_latest_state, 0, ROWS(states));
-    tcase_add_test(tc, a_task_whose_spec_is_damaged_is_left_out);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

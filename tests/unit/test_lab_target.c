@@ -118,13 +118,12 @@ static const struct {
     {"2 of db", "only 1 of db can be chosen, not 2"},
 };
 
-START_TEST(words_mean)
+TEST(words_mean, .rows = ROWS(meanings))
 {
     ck_assert_str_eq(aim(meanings[_i].words), meanings[_i].means);
 }
-END_TEST
 
-START_TEST(a_choice_needs_somebody_to_choose)
+TEST(a_choice_needs_somebody_to_choose)
 {
     moment.leader = -1;
     moment.old = "";
@@ -137,9 +136,8 @@ START_TEST(a_choice_needs_somebody_to_choose)
     ck_assert_str_eq(aim("random worker"), "b1");
     ck_assert_str_eq(aim("random zone"), "b1 e1");
 }
-END_TEST
 
-START_TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
+TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
 {
     unsigned counts[3] = {0};
 
@@ -156,9 +154,8 @@ START_TEST(each_task_gets_its_turn_and_a_seed_repeats_the_choice)
     for (int i = 0; i < ROWS(counts); i++)
         ck_assert_uint_gt(counts[i], 60);
 }
-END_TEST
 
-START_TEST(later_tasks_belong_to_it_unless_it_is_pinned)
+TEST(later_tasks_belong_to_it_unless_it_is_pinned)
 {
     roster.count = 3;
     aim("web");
@@ -172,9 +169,8 @@ START_TEST(later_tasks_belong_to_it_unless_it_is_pinned)
     ck_assert(target_drop(&target, &tasks[2]) && target_drop(&target, &tasks[3]));
     ck_assert_str_eq(ids(), "");
 }
-END_TEST
 
-START_TEST(choosing_again_takes_as_many_as_there_are)
+TEST(choosing_again_takes_as_many_as_there_are)
 {
     aim("3 of web");
     roster.count = 3;
@@ -182,9 +178,8 @@ START_TEST(choosing_again_takes_as_many_as_there_are)
     roster.count = ROWS(tasks);
     ck_assert_str_eq(ids(), "a1 b1");
 }
-END_TEST
 
-START_TEST(its_machines_and_its_words_are_those_of_the_moment)
+TEST(its_machines_and_its_words_are_those_of_the_moment)
 {
     scope(text_free) char *words = NULL;
     bool *machines;
@@ -198,18 +193,5 @@ START_TEST(its_machines_and_its_words_are_those_of_the_moment)
     moment.leader = 0;
     ck_assert_str_eq(aim(words), "b1 e1");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("target");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, words_mean, 0, ROWS(meanings));
-    tcase_add_test(tc, a_choice_needs_somebody_to_choose);
-    tcase_add_test(tc, each_task_gets_its_turn_and_a_seed_repeats_the_choice);
-    tcase_add_test(tc, later_tasks_belong_to_it_unless_it_is_pinned);
-    tcase_add_test(tc, choosing_again_takes_as_many_as_there_are);
-    tcase_add_test(tc, its_machines_and_its_words_are_those_of_the_moment);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

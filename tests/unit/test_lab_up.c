@@ -104,15 +104,14 @@ static const struct {
     {"--nothing", "1", "--nothing"},
 };
 
-START_TEST(misuse_names_the_flag)
+TEST(misuse_names_the_flag, .rows = ROWS(misuses))
 {
     ck_assert_int_eq(up(misuses[_i].flag, misuses[_i].value, NULL), 2);
     expect_said(misuses[_i].words);
     ck_assert_int_eq(access(dir, F_OK), -1);
 }
-END_TEST
 
-START_TEST(a_busy_endpoint_is_named)
+TEST(a_busy_endpoint_is_named)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     int fd = hold_port(&at);
@@ -124,9 +123,8 @@ START_TEST(a_busy_endpoint_is_named)
     ck_assert_int_eq(access(dir, F_OK), -1);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_busy_place_of_a_manager_is_named)
+TEST(a_busy_place_of_a_manager_is_named)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f026501)};
     int fd = hold_port(&at);
@@ -138,9 +136,8 @@ START_TEST(a_busy_place_of_a_manager_is_named)
     ck_assert_int_eq(access(dir, F_OK), -1);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_file_in_the_way_is_named)
+TEST(a_file_in_the_way_is_named)
 {
     snprintf(dir, sizeof dir, "%s/file", root);
     fclose(fopen(dir, "w"));
@@ -150,9 +147,8 @@ START_TEST(a_file_in_the_way_is_named)
     ck_assert_int_eq(up("--api", port, NULL), 1);
     expect_said(dir);
 }
-END_TEST
 
-START_TEST(other_peoples_files_are_left_alone)
+TEST(other_peoples_files_are_left_alone)
 {
     char file[96];
 
@@ -163,9 +159,8 @@ START_TEST(other_peoples_files_are_left_alone)
     expect_said("not empty");
     ck_assert_int_eq(access(file, F_OK), 0);
 }
-END_TEST
 
-START_TEST(a_path_too_long_is_said_before_anything_is_made)
+TEST(a_path_too_long_is_said_before_anything_is_made)
 {
     char longer[160];
     int len = snprintf(longer, sizeof longer, "%s/", dir);
@@ -176,7 +171,6 @@ START_TEST(a_path_too_long_is_said_before_anything_is_made)
     expect_said("too long");
     ck_assert_int_eq(access(dir, F_OK), -1);
 }
-END_TEST
 
 static void make_lab(unsigned workers)
 {
@@ -191,7 +185,7 @@ static void make_lab(unsigned workers)
     ck_assert_int_eq(record_save(dir, record), 0);
 }
 
-START_TEST(a_lab_that_runs_is_not_started_again)
+TEST(a_lab_that_runs_is_not_started_again)
 {
     int lock;
 
@@ -202,9 +196,8 @@ START_TEST(a_lab_that_runs_is_not_started_again)
     expect_said(dir);
     close(lock);
 }
-END_TEST
 
-START_TEST(a_lab_comes_back_as_it_was_or_not_at_all)
+TEST(a_lab_comes_back_as_it_was_or_not_at_all)
 {
     make_lab(4);
     ck_assert_int_eq(up("--workers", "3", NULL), 1);
@@ -212,9 +205,8 @@ START_TEST(a_lab_comes_back_as_it_was_or_not_at_all)
     ck_assert_int_eq(up("--zones", "2", NULL), 1);
     expect_said("--zones differs");
 }
-END_TEST
 
-START_TEST(what_a_killed_daemon_left_is_noticed)
+TEST(what_a_killed_daemon_left_is_noticed)
 {
     scope(record_free) struct record *record = NULL;
 
@@ -225,21 +217,5 @@ START_TEST(what_a_killed_daemon_left_is_noticed)
     ck_assert_int_eq(up(NULL), 1);
     expect_said("daemon was killed");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("up");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, misuse_names_the_flag, 0, sizeof misuses / sizeof *misuses);
-    tcase_add_test(tc, a_busy_endpoint_is_named);
-    tcase_add_test(tc, a_busy_place_of_a_manager_is_named);
-    tcase_add_test(tc, a_file_in_the_way_is_named);
-    tcase_add_test(tc, other_peoples_files_are_left_alone);
-    tcase_add_test(tc, a_path_too_long_is_said_before_anything_is_made);
-    tcase_add_test(tc, a_lab_that_runs_is_not_started_again);
-    tcase_add_test(tc, a_lab_comes_back_as_it_was_or_not_at_all);
-    tcase_add_test(tc, what_a_killed_daemon_left_is_noticed);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

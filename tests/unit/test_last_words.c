@@ -31,15 +31,14 @@ static const struct {
     {"nor does nothing", "", NULL},
 };
 
-START_TEST(the_line_that_tells_most_is_chosen)
+TEST(the_line_that_tells_most_is_chosen, .rows = ROWS(cases))
 {
     scope(text_free) char *words = error_line_in(cases[_i].text, strlen(cases[_i].text));
 
     ck_assert_pstr_eq(words, cases[_i].words);
 }
-END_TEST
 
-START_TEST(a_long_line_is_cut_between_characters)
+TEST(a_long_line_is_cut_between_characters)
 {
     scope(text_free) char *words = NULL;
     char text[1001];
@@ -49,14 +48,4 @@ START_TEST(a_long_line_is_cut_between_characters)
     words = error_line_in(text + 1, sizeof text - 2);
     ck_assert_uint_le(strlen(words), ERROR_LINE_BYTES + 8);
     ck_assert_str_eq(words + strlen(words) - 5, "é…");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("last_words");
-
-    tcase_add_loop_test(tc, the_line_that_tells_most_is_chosen, 0, ROWS(cases));
-    tcase_add_test(tc, a_long_line_is_cut_between_characters);
-    return run_cases("worker", tc);
 }

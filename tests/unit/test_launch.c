@@ -31,7 +31,7 @@ static void expect(size_t node, const char *const *words)
     ck_assert_ptr_null(launch->argv[i]);
 }
 
-START_TEST(a_manager_listens_at_home_and_knows_the_others_by_their_faces)
+TEST(a_manager_listens_at_home_and_knows_the_others_by_their_faces)
 {
     static const char *const words[] = {
         "/bin/cais",
@@ -83,9 +83,8 @@ START_TEST(a_manager_listens_at_home_and_knows_the_others_by_their_faces)
 
     expect(1, words);
 }
-END_TEST
 
-START_TEST(the_first_manager_begins_the_cluster)
+TEST(the_first_manager_begins_the_cluster)
 {
     static const char *const words[] = {
         "/bin/cais",
@@ -138,9 +137,8 @@ START_TEST(the_first_manager_begins_the_cluster)
 
     expect(0, words);
 }
-END_TEST
 
-START_TEST(a_worker_leaves_from_its_address_for_the_managers_faces)
+TEST(a_worker_leaves_from_its_address_for_the_managers_faces)
 {
     static const char *const words[] = {
         "/bin/cais",
@@ -175,7 +173,6 @@ START_TEST(a_worker_leaves_from_its_address_for_the_managers_faces)
 
     expect(3, words);
 }
-END_TEST
 
 static void expect_balancer(size_t node, unsigned port, const char *addresses)
 {
@@ -191,16 +188,15 @@ static void expect_balancer(size_t node, unsigned port, const char *addresses)
         ck_assert_ptr_null(found);
 }
 
-START_TEST(the_first_worker_of_a_zone_serves_load_balancers)
+TEST(the_first_worker_of_a_zone_serves_load_balancers)
 {
     expect_balancer(0, 4510, NULL);
     expect_balancer(3, 4510, "127.1.112.1-127.1.112.250+127.0.0.1");
     expect_balancer(4, 4510, "127.2.112.1-127.2.112.250+127.0.0.1");
     expect_balancer(4, 4520, "127.2.114.1-127.2.114.250+127.0.0.114");
 }
-END_TEST
 
-START_TEST(managers_call_a_lab_that_has_spare_workers)
+TEST(managers_call_a_lab_that_has_spare_workers)
 {
     scope(layout_free) struct layout *layout = small_layout();
     scope(launch_free) struct launch *launch = NULL;
@@ -213,17 +209,4 @@ START_TEST(managers_call_a_lab_that_has_spare_workers)
     ck_assert_uint_lt(at + 1, launch->count);
     ck_assert_str_eq(launch->argv[at + 1],
                      "'/my bin/cais' lab capacity --dir '/it'\\''s $here' --");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("launch");
-
-    tcase_add_test(tc, a_manager_listens_at_home_and_knows_the_others_by_their_faces);
-    tcase_add_test(tc, the_first_manager_begins_the_cluster);
-    tcase_add_test(tc, a_worker_leaves_from_its_address_for_the_managers_faces);
-    tcase_add_test(tc, the_first_worker_of_a_zone_serves_load_balancers);
-    tcase_add_test(tc, managers_call_a_lab_that_has_spare_workers);
-    return run_cases("lab", tc);
 }

@@ -32,7 +32,7 @@ static const struct {
     {"w4", "us-east-1a", "127.1.2.2", "127.1.102.2"},
 };
 
-START_TEST(nodes_are_dealt_to_the_zones_in_turn)
+TEST(nodes_are_dealt_to_the_zones_in_turn)
 {
     scope(layout_free) struct layout *layout = layout_of(5, 3, 4);
     size_t node, same;
@@ -52,16 +52,14 @@ START_TEST(nodes_are_dealt_to_the_zones_in_turn)
                          LAYOUT_UNKNOWN);
     }
 }
-END_TEST
 
-START_TEST(ports_follow_the_endpoint)
+TEST(ports_follow_the_endpoint)
 {
     scope(layout_free) struct layout *layout = layout_of(1, 1, 0);
 
     ck_assert_uint_eq(ntohs(layout_real(layout, 0, 0).sin_port), 4510);
     ck_assert_uint_eq(ntohs(layout_face(layout, 0, 2).sin_port), 4512);
 }
-END_TEST
 
 static const struct {
     const char *word;
@@ -80,7 +78,7 @@ static const struct {
     {"", LAYOUT_UNKNOWN, "0000000"},
 };
 
-START_TEST(a_word_selects_nodes)
+TEST(a_word_selects_nodes, .rows = ROWS(words))
 {
     scope(layout_free) struct layout *layout = layout_of(3, 3, 4);
     bool members[7] = {false};
@@ -90,7 +88,6 @@ START_TEST(a_word_selects_nodes)
         ck_assert_msg(members[i] == (words[_i].members[i] == '1'), "%s: %s", words[_i].word,
                       layout->nodes[i].name);
 }
-END_TEST
 
 static const struct {
     unsigned managers, zones, workers;
@@ -112,7 +109,7 @@ static const struct {
     {3, 3, 6, "process", 4510, "12", "--account 12"},
 };
 
-START_TEST(a_problem_names_its_option)
+TEST(a_problem_names_its_option, .rows = ROWS(asked))
 {
     struct layout_options options;
     char *problem;
@@ -134,7 +131,6 @@ START_TEST(a_problem_names_its_option)
     }
     free(problem);
 }
-END_TEST
 
 static const struct {
     const char *text, *host; /* host NULL: refused. */
@@ -156,7 +152,7 @@ static const struct {
     {"127.0.0.1:99999999999999999999", NULL, 0},
 };
 
-START_TEST(an_endpoint_is_read_or_refused)
+TEST(an_endpoint_is_read_or_refused, .rows = ROWS(endpoints))
 {
     struct layout_options options = {0};
 
@@ -168,18 +164,4 @@ START_TEST(an_endpoint_is_read_or_refused)
     ck_assert_int_eq(layout_parse_api(endpoints[_i].text, &options), 0);
     ck_assert_str_eq(options.api_host, endpoints[_i].host);
     ck_assert_uint_eq(options.api_port, endpoints[_i].port);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("layout");
-
-    tcase_add_test(tc, nodes_are_dealt_to_the_zones_in_turn);
-    tcase_add_test(tc, ports_follow_the_endpoint);
-    tcase_add_loop_test(tc, a_word_selects_nodes, 0, sizeof words / sizeof *words);
-    tcase_add_loop_test(tc, a_problem_names_its_option, 0, sizeof asked / sizeof *asked);
-    tcase_add_loop_test(tc, an_endpoint_is_read_or_refused, 0,
-                        sizeof endpoints / sizeof *endpoints);
-    return run_cases("lab", tc);
 }

@@ -66,7 +66,7 @@ static bool has_header(const char *header)
 #define ck_member(json, name, value)                                                               \
     ck_assert_str_eq(json_string_value(json_object_get(json, name)), value)
 
-START_TEST(a_notification_has_all_that_was_published)
+TEST(a_notification_has_all_that_was_published)
 {
     Sns__MessageAttributeValue value = SNS__MESSAGE_ATTRIBUTE_VALUE__INIT;
     Sns__MessageAttribute one = SNS__MESSAGE_ATTRIBUTE__INIT, *all[] = {&one};
@@ -98,9 +98,8 @@ START_TEST(a_notification_has_all_that_was_published)
     ck_assert(has_header("x-amz-sns-subscription-arn: " TOPIC ":" ID));
     ck_assert(has_header("Content-Type: text/plain; charset=UTF-8"));
 }
-END_TEST
 
-START_TEST(a_question_has_the_link_that_answers_it)
+TEST(a_question_has_the_link_that_answers_it)
 {
     json_t *json;
 
@@ -115,9 +114,8 @@ START_TEST(a_question_has_the_link_that_answers_it)
     ck_assert_ptr_null(json_object_get(json, "UnsubscribeURL"));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(raw_messages_and_chats_have_the_text_alone)
+TEST(raw_messages_and_chats_have_the_text_alone)
 {
     Ecs__MapEntry raw = ECS__MAP_ENTRY__INIT, *entries[] = {&raw};
 
@@ -131,9 +129,8 @@ START_TEST(raw_messages_and_chats_have_the_text_alone)
     ck_assert_str_eq(text_written(), "{\"text\":\"Greeting\\nHello \\\"you\\\"\"}");
     ck_assert(has_header("Content-Type: application/json"));
 }
-END_TEST
 
-START_TEST(each_protocol_has_its_text)
+TEST(each_protocol_has_its_text)
 {
     message.structured = true;
     message.message = (char *)"{\"default\":\"d\",\"http\":\"h\"}";
@@ -143,9 +140,8 @@ START_TEST(each_protocol_has_its_text)
     to.protocol = (char *)"https";
     ck_assert_str_eq(text_written(), "{\"content\":\"d\"}");
 }
-END_TEST
 
-START_TEST(a_mail_has_no_line_that_a_server_could_change)
+TEST(a_mail_has_no_line_that_a_server_could_change)
 {
     const char *mail, *body;
     scope(buffer_fini) struct buffer plain = {0};
@@ -168,17 +164,5 @@ START_TEST(a_mail_has_no_line_that_a_server_could_change)
     ck_assert(base64_read(packed, &plain));
     ck_assert_int_eq(strncmp(buffer_text(&plain), message.message, strlen(message.message)), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("letter");
-
-    tcase_add_checked_fixture(tc, open_office, close_office);
-    tcase_add_test(tc, a_notification_has_all_that_was_published);
-    tcase_add_test(tc, a_question_has_the_link_that_answers_it);
-    tcase_add_test(tc, raw_messages_and_chats_have_the_text_alone);
-    tcase_add_test(tc, each_protocol_has_its_text);
-    tcase_add_test(tc, a_mail_has_no_line_that_a_server_could_change);
-    return run_cases("letter", tc);
-}
+SUITE(.set_up = open_office, .tear_down = close_office);

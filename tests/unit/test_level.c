@@ -33,7 +33,7 @@ static const struct levels levels = {.lowest = 1,
                                      .refused = refused,
                                      .refused_count = 2};
 
-START_TEST(a_message_needs_what_it_says_and_no_more)
+TEST(a_message_needs_what_it_says_and_no_more)
 {
     Ecs__RunTaskRequest run = ECS__RUN_TASK_REQUEST__INIT;
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
@@ -50,9 +50,8 @@ START_TEST(a_message_needs_what_it_says_and_no_more)
     ck_assert_uint_eq(level_needed(&levels, &run.base, &field), 3);
     ck_assert_str_eq(field, "tags");
 }
-END_TEST
 
-START_TEST(a_new_message_is_needed_wherever_it_is)
+TEST(a_new_message_is_needed_wherever_it_is)
 {
     Ecs__StopTaskRequest stop = ECS__STOP_TASK_REQUEST__INIT;
     Command__StopTask body = COMMAND__STOP_TASK__INIT;
@@ -66,9 +65,8 @@ START_TEST(a_new_message_is_needed_wherever_it_is)
     command.stop_task = &body;
     ck_assert_uint_eq(level_needed(&levels, &command.base, NULL), 2);
 }
-END_TEST
 
-START_TEST(a_member_deep_inside_counts)
+TEST(a_member_deep_inside_counts)
 {
     Ecs__DeploymentConfiguration deployment = ECS__DEPLOYMENT_CONFIGURATION__INIT;
     Ecs__CreateServiceRequest create = ECS__CREATE_SERVICE_REQUEST__INIT;
@@ -80,9 +78,8 @@ START_TEST(a_member_deep_inside_counts)
     ck_assert_uint_eq(level_needed(&levels, &create.base, &field), 4);
     ck_assert_str_eq(field, "deployment_configuration");
 }
-END_TEST
 
-START_TEST(a_value_may_be_newer_than_the_member_that_has_it)
+TEST(a_value_may_be_newer_than_the_member_that_has_it)
 {
     Ecs__RunTaskRequest run = ECS__RUN_TASK_REQUEST__INIT;
     const char *field;
@@ -96,7 +93,6 @@ START_TEST(a_value_may_be_newer_than_the_member_that_has_it)
     run.launch_type = (Ecs__LaunchType__Value)99; /* Of a newer program. */
     ck_assert_uint_eq(level_needed(&levels, &run.base, NULL), LEVEL_UNKNOWN);
 }
-END_TEST
 
 /* A report as a newer worker would send it: with a member of which nobody here knows. */
 static Command__TaskReport *newer_report(void)
@@ -122,7 +118,7 @@ static Command__TaskReport *newer_report(void)
     return command__task_report__unpack(&unpacking, len + sizeof unknown, packed);
 }
 
-START_TEST(what_is_unknown_is_never_allowed)
+TEST(what_is_unknown_is_never_allowed)
 {
     Command__TaskReport *report = newer_report();
 
@@ -130,9 +126,8 @@ START_TEST(what_is_unknown_is_never_allowed)
     ck_assert_uint_eq(level_needed(&levels, &report->base, NULL), LEVEL_UNKNOWN);
     command__task_report__free_unpacked(report, NULL);
 }
-END_TEST
 
-START_TEST(a_message_is_trimmed_to_a_level)
+TEST(a_message_is_trimmed_to_a_level)
 {
     Command__TaskReport *report = newer_report();
 
@@ -151,9 +146,8 @@ START_TEST(a_message_is_trimmed_to_a_level)
     ck_assert_uint_le(level_needed(&levels, &report->base, NULL), 1);
     command__task_report__free_unpacked(report, NULL);
 }
-END_TEST
 
-START_TEST(what_older_programs_refuse_is_not_trimmed)
+TEST(what_older_programs_refuse_is_not_trimmed)
 {
     Command__StopTasks *body = mem_new(Command__StopTasks);
 
@@ -164,9 +158,8 @@ START_TEST(what_older_programs_refuse_is_not_trimmed)
     ck_assert_uint_eq(level_needed(&levels, &body->base, NULL), 2);
     command__stop_tasks__free_unpacked(body, NULL);
 }
-END_TEST
 
-START_TEST(a_value_that_older_programs_refuse_is_not_trimmed)
+TEST(a_value_that_older_programs_refuse_is_not_trimmed)
 {
     Ecs__CreateServiceRequest *create = mem_new(Ecs__CreateServiceRequest);
 
@@ -178,7 +171,6 @@ START_TEST(a_value_that_older_programs_refuse_is_not_trimmed)
     ck_assert_uint_eq(level_needed(&levels, &create->base, NULL), 2);
     ecs__create_service_request__free_unpacked(create, NULL);
 }
-END_TEST
 
 static bool exists(const struct level_row *row)
 {
@@ -189,7 +181,7 @@ static bool exists(const struct level_row *row)
     return !row->what || protobuf_c_enum_descriptor_get_value_by_name(row->type, row->what) != NULL;
 }
 
-START_TEST(what_this_program_knows_makes_sense)
+TEST(what_this_program_knows_makes_sense)
 {
     ck_assert_uint_le(levels_known.lowest, levels_known.highest);
     for (size_t i = 0; i < levels_known.row_count; i++) {
@@ -203,10 +195,9 @@ START_TEST(what_this_program_knows_makes_sense)
     for (size_t i = 0; i < levels_known.refused_count; i++)
         ck_assert(exists(&levels_known.refused[i]));
 }
-END_TEST
 
 /* It would take the requests for memory. */
-START_TEST(a_policy_that_follows_requests_is_kept_from_0_1_0)
+TEST(a_policy_that_follows_requests_is_kept_from_0_1_0)
 {
     Scaling__PredefinedMetricSpecification metric = SCALING__PREDEFINED_METRIC_SPECIFICATION__INIT;
     Scaling__TargetTrackingScalingPolicyConfiguration how =
@@ -219,9 +210,8 @@ START_TEST(a_policy_that_follows_requests_is_kept_from_0_1_0)
     metric.resource_label = "app/a/0123456789abcdef/targetgroup/b/0123456789abcdef";
     ck_assert_uint_eq(level_needed(&levels_known, &request.base, NULL), 2);
 }
-END_TEST
 
-START_TEST(a_log_router_is_kept_from_0_1_0)
+TEST(a_log_router_is_kept_from_0_1_0)
 {
     Ecs__FirelensConfiguration router = ECS__FIRELENS_CONFIGURATION__INIT;
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -230,9 +220,8 @@ START_TEST(a_log_router_is_kept_from_0_1_0)
     container.firelens_configuration = &router;
     ck_assert_uint_eq(level_needed(&levels_known, &container.base, NULL), 2);
 }
-END_TEST
 
-START_TEST(an_efs_volume_is_kept_from_0_1_0)
+TEST(an_efs_volume_is_kept_from_0_1_0)
 {
     Ecs__EFSVolumeConfiguration efs = ECS__EFSVOLUME_CONFIGURATION__INIT;
     Ecs__Volume volume = ECS__VOLUME__INIT;
@@ -240,24 +229,4 @@ START_TEST(an_efs_volume_is_kept_from_0_1_0)
     ck_assert_uint_le(level_needed(&levels_known, &volume.base, NULL), 1);
     volume.efs_volume_configuration = &efs;
     ck_assert_uint_eq(level_needed(&levels_known, &volume.base, NULL), 2);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("level");
-
-    tcase_add_test(tc, a_message_needs_what_it_says_and_no_more);
-    tcase_add_test(tc, a_new_message_is_needed_wherever_it_is);
-    tcase_add_test(tc, a_member_deep_inside_counts);
-    tcase_add_test(tc, a_value_may_be_newer_than_the_member_that_has_it);
-    tcase_add_test(tc, what_older_programs_refuse_is_not_trimmed);
-    tcase_add_test(tc, a_value_that_older_programs_refuse_is_not_trimmed);
-    tcase_add_test(tc, what_is_unknown_is_never_allowed);
-    tcase_add_test(tc, a_message_is_trimmed_to_a_level);
-    tcase_add_test(tc, what_this_program_knows_makes_sense);
-    tcase_add_test(tc, a_policy_that_follows_requests_is_kept_from_0_1_0);
-    tcase_add_test(tc, a_log_router_is_kept_from_0_1_0);
-    tcase_add_test(tc, an_efs_volume_is_kept_from_0_1_0);
-    return run_cases("level", tc);
 }

@@ -86,15 +86,14 @@ static const struct {
     {"once", LINEAR_NO, 5, OPS(C(1, 0, 1), W(0, 2, NEVER), R(0, 4, 5), C(3, 6, 7), R(0, 9, 10))},
 };
 
-START_TEST(a_history_is_judged)
+TEST(a_history_is_judged, .rows = ROWS(cases))
 {
     enum linear_verdict verdict = linear_check(cases[_i].ops, cases[_i].count, 0, 1 << 20, NULL);
 
     ck_assert_msg(verdict == cases[_i].verdict, "%s: %d", cases[_i].why, verdict);
 }
-END_TEST
 
-START_TEST(the_operation_that_does_not_fit_is_named)
+TEST(the_operation_that_does_not_fit_is_named)
 {
     struct linear_op ops[] = {W(1, 0, 1), W(2, 2, 3), R(1, 4, 5), R(2, 6, 7)};
     size_t stuck = 99;
@@ -102,16 +101,14 @@ START_TEST(the_operation_that_does_not_fit_is_named)
     ck_assert_int_eq(linear_check(ops, 4, 0, 1 << 20, &stuck), LINEAR_NO);
     ck_assert_uint_eq(stuck, 2);
 }
-END_TEST
 
-START_TEST(a_search_without_end_is_given_up)
+TEST(a_search_without_end_is_given_up)
 {
     struct linear_op ops[] = {W(1, 0, 9), W(2, 0, 9), W(3, 0, 9), R(4, 10, 11)};
 
     ck_assert_int_eq(linear_check(ops, 4, 0, 5, NULL), LINEAR_UNDECIDED);
     ck_assert_int_eq(linear_check(ops, 4, 0, 1 << 20, NULL), LINEAR_NO);
 }
-END_TEST
 
 /* A real register, used one after the other; each operation is then told to have begun earlier and
  * ended later, and some to have unknown outcomes. */
@@ -133,16 +130,15 @@ static void make_long(struct linear_op *ops, uint64_t seed)
     }
 }
 
-START_TEST(long_histories_of_a_real_register_are_linearizable)
+TEST(long_histories_of_a_real_register_are_linearizable, .rows = 50)
 {
     static struct linear_op ops[MANY];
 
     make_long(ops, (uint64_t)_i);
     ck_assert_int_eq(linear_check(ops, MANY, 0, 1 << 24, NULL), LINEAR_YES);
 }
-END_TEST
 
-START_TEST(and_no_longer_with_one_stale_read)
+TEST(and_no_longer_with_one_stale_read, .rows = 50)
 {
     static struct linear_op ops[MANY];
     size_t write = 0;
@@ -152,17 +148,4 @@ START_TEST(and_no_longer_with_one_stale_read)
         write++;
     ops[MANY - 1] = (struct linear_op){LINEAR_READ, ops[write].value, 100000, 100001};
     ck_assert_int_eq(linear_check(ops, MANY, 0, 1 << 24, NULL), LINEAR_NO);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("linear");
-
-    tcase_add_loop_test(tc, a_history_is_judged, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, the_operation_that_does_not_fit_is_named);
-    tcase_add_test(tc, a_search_without_end_is_given_up);
-    tcase_add_loop_test(tc, long_histories_of_a_real_register_are_linearizable, 0, 50);
-    tcase_add_loop_test(tc, and_no_longer_with_one_stale_read, 0, 50);
-    return run_cases("history", tc);
 }

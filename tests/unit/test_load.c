@@ -105,25 +105,23 @@ static const struct {
     {NULL, TALLY_HUNG},
 };
 
-START_TEST(each_request_has_its_outcome)
+TEST(each_request_has_its_outcome, .rows = ROWS(rows))
 {
     struct places places = {0};
     struct tally_sum sum = measure(&places, add_place(&places, true), rows[_i].answer);
 
     ck_assert_uint_eq(sum.outcomes[rows[_i].outcome], sum.requests);
 }
-END_TEST
 
-START_TEST(requests_are_due_at_the_rate_while_earlier_ones_hang)
+TEST(requests_are_due_at_the_rate_while_earlier_ones_hang)
 {
     struct places places = {0};
     struct tally_sum sum = measure(&places, add_place(&places, true), NULL);
 
     ck_assert_uint_ge(sum.requests, 20); /* In the 100 ms until the first is given up. */
 }
-END_TEST
 
-START_TEST(a_task_that_refuses_is_passed_over)
+TEST(a_task_that_refuses_is_passed_over)
 {
     struct places places = {0};
     int refuser = add_place(&places, false);
@@ -133,7 +131,6 @@ START_TEST(a_task_that_refuses_is_passed_over)
     ck_assert_uint_eq(sum.outcomes[TALLY_AT_ONCE], sum.requests / 2);
     close(refuser);
 }
-END_TEST
 
 struct ending {
     struct places places;
@@ -149,7 +146,7 @@ static size_t where_at_the_end(void *owner, size_t turn, struct sockaddr_in *out
     return where(&ending->places, turn, out);
 }
 
-START_TEST(a_request_keeps_its_path_when_the_plan_ends)
+TEST(a_request_keeps_its_path_when_the_plan_ends)
 {
     struct ending ending = {0};
     const struct load_options options = {(int64_t)(uv_hrtime() / 1000000), where_at_the_end,
@@ -164,7 +161,6 @@ START_TEST(a_request_keeps_its_path_when_the_plan_ends)
     tally_fini(&tally);
     close(listener);
 }
-END_TEST
 
 static struct load *open_for(size_t (*find)(void *, size_t, struct sockaddr_in *),
                              struct places *places)
@@ -189,7 +185,7 @@ static struct tally end(struct load *load, uint64_t *out_us)
     return tally;
 }
 
-START_TEST(a_plan_has_the_requests_from_its_beginning_to_its_end)
+TEST(a_plan_has_the_requests_from_its_beginning_to_its_end, .rows = 2)
 {
     struct places places = {0};
     int refuser = add_place(&places, false);
@@ -206,7 +202,6 @@ START_TEST(a_plan_has_the_requests_from_its_beginning_to_its_end)
     tally_fini(&tally);
     close(refuser);
 }
-END_TEST
 
 static size_t where_slowly(void *owner, size_t turn, struct sockaddr_in *out)
 {
@@ -215,7 +210,7 @@ static size_t where_slowly(void *owner, size_t turn, struct sockaddr_in *out)
     return where(owner, turn, out);
 }
 
-START_TEST(a_request_that_was_held_up_has_its_whole_timeout)
+TEST(a_request_that_was_held_up_has_its_whole_timeout)
 {
     struct places places = {0};
     struct pollfd listener = {add_place(&places, true), POLLIN, 0};
@@ -231,7 +226,6 @@ START_TEST(a_request_that_was_held_up_has_its_whole_timeout)
     tally_fini(&tally);
     close(listener.fd);
 }
-END_TEST
 
 static const struct {
     const char *before, *behind;
@@ -241,7 +235,7 @@ static const struct {
     {OK "Transfer-Encoding: chunked\r\n\r\n3000000\r\n", "\r\n0\r\n\r\n"},
 };
 
-START_TEST(an_answer_may_have_any_length)
+TEST(an_answer_may_have_any_length, .rows = ROWS(bodies))
 {
     scope(text_free) char *block = mem_zeroed(1, 1 << 20);
     struct places places = {0};
@@ -264,7 +258,6 @@ START_TEST(an_answer_may_have_any_length)
     ck_assert_uint_eq(tally_sum(&tally, TALLY_ALL).answered, 1);
     tally_fini(&tally);
 }
-END_TEST
 
 static int surveyed;
 
@@ -279,7 +272,7 @@ static void answer_slowly(int signal)
     shutdown(fd, SHUT_WR);
 }
 
-START_TEST(a_survey_that_is_held_up_blames_nobody)
+TEST(a_survey_that_is_held_up_blames_nobody)
 {
     struct places places = {0};
     char address[sizeof "127.0.0.1:65535"];
@@ -293,7 +286,6 @@ START_TEST(a_survey_that_is_held_up_blames_nobody)
     survey(&question, 1, HELD_MS);
     ck_assert(question.is_answered);
 }
-END_TEST
 
 static void answer_as_in_row(void *row)
 {
@@ -307,7 +299,7 @@ static void answer_as_in_row(void *row)
 }
 
 /* A survey does not look whether a body is whole. */
-START_TEST(a_survey_goes_by_the_final_status)
+TEST(a_survey_goes_by_the_final_status, .rows = ROWS(rows))
 {
     const char *answer = rows[_i].answer;
     struct places places = {0};
@@ -322,21 +314,4 @@ START_TEST(a_survey_goes_by_the_final_status)
     uv_thread_join(&server);
     ck_assert_int_eq(question.is_answered, answer && strstr(answer, OK));
     close(surveyed);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *load = tcase_create("load");
-
-    tcase_add_loop_test(load, each_request_has_its_outcome, 0, ROWS(rows));
-    tcase_add_test(load, requests_are_due_at_the_rate_while_earlier_ones_hang);
-    tcase_add_test(load, a_task_that_refuses_is_passed_over);
-    tcase_add_test(load, a_request_keeps_its_path_when_the_plan_ends);
-    tcase_add_loop_test(load, a_plan_has_the_requests_from_its_beginning_to_its_end, 0, 2);
-    tcase_add_test(load, a_request_that_was_held_up_has_its_whole_timeout);
-    tcase_add_loop_test(load, an_answer_may_have_any_length, 0, ROWS(bodies));
-    tcase_add_test(load, a_survey_that_is_held_up_blames_nobody);
-    tcase_add_loop_test(load, a_survey_goes_by_the_final_status, 0, ROWS(rows));
-    return run_cases("load", load);
 }

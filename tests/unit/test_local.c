@@ -54,19 +54,17 @@ static void try(const char *dir)
     local_remove(dir, "s");
 }
 
-START_TEST(a_socket_serves_its_owner_until_it_is_removed)
+TEST(a_socket_serves_its_owner_until_it_is_removed)
 {
     try(base);
 }
-END_TEST
 
-START_TEST(a_path_may_be_longer_than_an_address)
+TEST(a_path_may_be_longer_than_an_address)
 {
     try(deep);
 }
-END_TEST
 
-START_TEST(no_directory_is_an_error)
+TEST(no_directory_is_an_error)
 {
     int fd;
 
@@ -76,15 +74,5 @@ START_TEST(no_directory_is_an_error)
     ck_assert_int_eq(local_dial(deep, "s", &fd), -ENOENT);
     deep[strlen(deep) - 1] = '0';
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("local");
-
-    tcase_add_checked_fixture(tc, make, drop);
-    tcase_add_test(tc, a_socket_serves_its_owner_until_it_is_removed);
-    tcase_add_test(tc, a_path_may_be_longer_than_an_address);
-    tcase_add_test(tc, no_directory_is_an_error);
-    return run_cases("net", tc);
-}
+SUITE(.set_up = make, .tear_down = drop);

@@ -35,7 +35,7 @@ static void append(uint64_t index, uint64_t term, const char *data)
     ck_assert_int_eq(log_append(txn, index, &entry), 0);
 }
 
-START_TEST(an_entry_reads_back_as_it_was_written)
+TEST(an_entry_reads_back_as_it_was_written)
 {
     struct log_entry entry;
 
@@ -47,9 +47,8 @@ START_TEST(an_entry_reads_back_as_it_was_written)
     ck_assert_mem_eq(entry.data.base, "hello", 5);
     ck_assert_int_eq(log_get(txn, 2, &entry), LOG_ABSENT);
 }
-END_TEST
 
-START_TEST(truncation_removes_the_tail_and_only_that)
+TEST(truncation_removes_the_tail_and_only_that)
 {
     uint64_t first, last;
 
@@ -62,9 +61,8 @@ START_TEST(truncation_removes_the_tail_and_only_that)
     ck_assert_uint_eq(last, 2);
     append(3, 2, "y");
 }
-END_TEST
 
-START_TEST(a_changed_bit_is_noticed)
+TEST(a_changed_bit_is_noticed)
 {
     uint8_t key[8] = {0, 0, 0, 0, 0, 0, 0, 1};
     uint8_t copy[64];
@@ -86,7 +84,6 @@ START_TEST(a_changed_bit_is_noticed)
     }
     ck_assert_int_eq(log_get(txn, 1, &entry), 0);
 }
-END_TEST
 
 static int count(void *context, uint64_t index, const struct log_entry *entry)
 {
@@ -96,7 +93,7 @@ static int count(void *context, uint64_t index, const struct log_entry *entry)
     return 0;
 }
 
-START_TEST(a_gap_is_noticed_by_a_walk)
+TEST(a_gap_is_noticed_by_a_walk)
 {
     int seen = 0;
 
@@ -107,9 +104,8 @@ START_TEST(a_gap_is_noticed_by_a_walk)
     append(4, 1, "d");
     ck_assert_int_eq(log_walk(txn, 1, count, &seen), -EUCLEAN);
 }
-END_TEST
 
-START_TEST(vote_and_applied_survive_and_begin_as_zeroes)
+TEST(vote_and_applied_survive_and_begin_as_zeroes)
 {
     struct log_vote vote;
     struct log_applied applied;
@@ -125,9 +121,8 @@ START_TEST(vote_and_applied_survive_and_begin_as_zeroes)
     ck_assert_uint_eq(applied.index, 9);
     ck_assert_uint_eq(applied.configuration_index, 1);
 }
-END_TEST
 
-START_TEST(a_newer_format_is_refused)
+TEST(a_newer_format_is_refused)
 {
     uint8_t newer[8] = {0, 0, 0, 0, 0, 0, 0, LOG_FORMAT + 1};
 
@@ -137,9 +132,8 @@ START_TEST(a_newer_format_is_refused)
         txn_put(txn, TABLE_META, (struct bytes){"format", 6}, (struct bytes){newer, 8}), 0);
     ck_assert_int_eq(log_format(txn), -EPROTONOSUPPORT);
 }
-END_TEST
 
-START_TEST(an_older_format_is_refused)
+TEST(an_older_format_is_refused)
 {
     uint8_t older[8] = {0, 0, 0, 0, 0, 0, 0, LOG_FORMAT - 1};
 
@@ -147,9 +141,8 @@ START_TEST(an_older_format_is_refused)
         txn_put(txn, TABLE_META, (struct bytes){"format", 6}, (struct bytes){older, 8}), 0);
     ck_assert_int_eq(log_format(txn), -EPROTOTYPE);
 }
-END_TEST
 
-START_TEST(trimming_removes_the_beginning_in_steps)
+TEST(trimming_removes_the_beginning_in_steps)
 {
     uint64_t first, last, removed;
 
@@ -171,9 +164,8 @@ START_TEST(trimming_removes_the_beginning_in_steps)
     ck_assert_int_eq(log_bounds(txn, &first, &last), LOG_ABSENT);
     append(11, 2, "y");
 }
-END_TEST
 
-START_TEST(a_damaged_entry_is_named)
+TEST(a_damaged_entry_is_named)
 {
     uint8_t key[8] = {0, 0, 0, 0, 0, 0, 0, 8};
     struct log_entry entry = {.term = 1, .type = 1, .data = {"z", 1}};
@@ -192,9 +184,8 @@ START_TEST(a_damaged_entry_is_named)
     ck_assert_int_eq(log_verify(txn, &damaged), -EUCLEAN);
     ck_assert_uint_eq(damaged, 8); /* Missing. */
 }
-END_TEST
 
-START_TEST(the_head_of_an_image_takes_the_place_of_another)
+TEST(the_head_of_an_image_takes_the_place_of_another)
 {
     struct log_head head = {.owner = 5,
                             .vote = {.term = 9, .voted_for = 4},
@@ -217,17 +208,15 @@ START_TEST(the_head_of_an_image_takes_the_place_of_another)
     ck_assert_int_eq(log_configuration_get(txn, &configuration), 0);
     ck_assert_uint_eq(configuration.len, 7);
 }
-END_TEST
 
-START_TEST(a_log_has_one_owner)
+TEST(a_log_has_one_owner)
 {
     ck_assert_int_eq(log_owner(txn, 2), 0);
     ck_assert_int_eq(log_owner(txn, 2), 0);
     ck_assert_int_eq(log_owner(txn, 1), -EPERM);
 }
-END_TEST
 
-START_TEST(what_is_secured_is_told_without_a_transaction)
+TEST(what_is_secured_is_told_without_a_transaction)
 {
     struct log_secured secured = {0};
     struct log_vote vote = {.term = 9, .voted_for = 2};
@@ -255,24 +244,5 @@ START_TEST(what_is_secured_is_told_without_a_transaction)
     ck_assert_uint_eq(secured.vote.term, 9);
     ck_assert_uint_eq(secured.vote.voted_for, 2);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, an_entry_reads_back_as_it_was_written);
-    tcase_add_test(tc, truncation_removes_the_tail_and_only_that);
-    tcase_add_test(tc, a_changed_bit_is_noticed);
-    tcase_add_test(tc, a_gap_is_noticed_by_a_walk);
-    tcase_add_test(tc, vote_and_applied_survive_and_begin_as_zeroes);
-    tcase_add_test(tc, a_newer_format_is_refused);
-    tcase_add_test(tc, an_older_format_is_refused);
-    tcase_add_test(tc, trimming_removes_the_beginning_in_steps);
-    tcase_add_test(tc, a_damaged_entry_is_named);
-    tcase_add_test(tc, the_head_of_an_image_takes_the_place_of_another);
-    tcase_add_test(tc, a_log_has_one_owner);
-    tcase_add_test(tc, what_is_secured_is_told_without_a_transaction);
-    return run_cases("log", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

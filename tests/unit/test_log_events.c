@@ -77,7 +77,7 @@ static const struct {
     {{SOME(1), {{2}, false, 0, 3}}, 2, false, 10, "1 *"},
 };
 
-START_TEST(what_managers_say_becomes_one_page)
+TEST(what_managers_say_becomes_one_page, .rows = ROWS(rows))
 {
     struct manager_part parts[3] = {{NULL, NULL}};
     struct render render = {.parts = parts, .part_count = 3};
@@ -99,9 +99,8 @@ START_TEST(what_managers_say_becomes_one_page)
         logs__lines_finding__free_unpacked((Logs__LinesFinding *)(uintptr_t)parts[i].response,
                                            NULL);
 }
-END_TEST
 
-START_TEST(a_page_ends_where_the_slowest_manager_has_stopped)
+TEST(a_page_ends_where_the_slowest_manager_has_stopped, .first_row = 1, .rows = 4)
 {
     Logs__LinesFinding *slow = finding_new(&(struct part)SOME(0));
     Logs__LinesFinding *fast = finding_new(&(struct part)ALL(1, 2, 7));
@@ -119,9 +118,8 @@ START_TEST(a_page_ends_where_the_slowest_manager_has_stopped)
     logs__lines_finding__free_unpacked(slow, NULL);
     logs__lines_finding__free_unpacked(fast, NULL);
 }
-END_TEST
 
-START_TEST(a_page_goes_on_behind_the_one_before)
+TEST(a_page_goes_on_behind_the_one_before)
 {
     const struct log_line at = {.time_ms = 50, .id = {1, 2}}, same = {.time_ms = 50, .id = {1, 3}};
     Logs__GetLogEventsRequest request = LOGS__GET_LOG_EVENTS_REQUEST__INIT;
@@ -144,9 +142,8 @@ START_TEST(a_page_goes_on_behind_the_one_before)
     token[5] = 'x';
     ck_assert(!events_of_get(&request, &query));
 }
-END_TEST
 
-START_TEST(streams_are_searched_by_name_or_beginning)
+TEST(streams_are_searched_by_name_or_beginning)
 {
     char *names[] = {(char *)"a/1", (char *)"b"};
     Logs__FilterLogEventsRequest request = LOGS__FILTER_LOG_EVENTS_REQUEST__INIT;
@@ -162,9 +159,8 @@ START_TEST(streams_are_searched_by_name_or_beginning)
     ck_assert(events_of_filter(&request, &query));
     ck_assert(events_want_stream(&query, "b") && !events_want_stream(&query, "a/2"));
 }
-END_TEST
 
-START_TEST(what_is_too_old_or_of_the_future_is_not_kept)
+TEST(what_is_too_old_or_of_the_future_is_not_kept)
 {
     const int64_t day_ms = 86400000, now_ms = 100 * day_ms;
     Logs__InputLogEvent events[4], *all[4];
@@ -189,7 +185,6 @@ START_TEST(what_is_too_old_or_of_the_future_is_not_kept)
     request.n_log_events = 2;
     ck_assert(events_to_keep(&request, (uint64_t)now_ms, 0, &span));
 }
-END_TEST
 
 /* Names of what is chosen: "a b ". */
 static void ck_assert_chosen(const struct streams_query *query, const struct log_batch *known,
@@ -205,7 +200,7 @@ static void ck_assert_chosen(const struct streams_query *query, const struct log
     free(chosen);
 }
 
-START_TEST(streams_are_chosen_and_sorted)
+TEST(streams_are_chosen_and_sorted)
 {
     scope(log_batch_fini) struct log_batch known = {0};
     Logs__DescribeLogStreamsRequest request = LOGS__DESCRIBE_LOG_STREAMS_REQUEST__INIT;
@@ -234,9 +229,8 @@ START_TEST(streams_are_chosen_and_sorted)
     request.next_token = (char *)"?";
     ck_assert(!streams_query_of(&request, &query));
 }
-END_TEST
 
-START_TEST(groups_are_named_by_arn_too)
+TEST(groups_are_named_by_arn_too)
 {
     scope(text_free) char *plain = log_group_of("/ecs/web");
     scope(text_free) char *arn = log_group_of("arn:aws:logs:us-east-1:1:log-group:/ecs/web:*");
@@ -246,19 +240,4 @@ START_TEST(groups_are_named_by_arn_too)
     ck_assert_ptr_null(log_group_of("arn:aws:logs:us-east-1:1:log-group:a:log-stream:b"));
     ck_assert_ptr_null(log_group_of("a b"));
     ck_assert_ptr_null(log_group_of(NULL));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("events");
-
-    tcase_add_loop_test(tc, what_managers_say_becomes_one_page, 0, ROWS(rows));
-    tcase_add_loop_test(tc, a_page_ends_where_the_slowest_manager_has_stopped, 1, 4);
-    tcase_add_test(tc, a_page_goes_on_behind_the_one_before);
-    tcase_add_test(tc, streams_are_searched_by_name_or_beginning);
-    tcase_add_test(tc, what_is_too_old_or_of_the_future_is_not_kept);
-    tcase_add_test(tc, streams_are_chosen_and_sorted);
-    tcase_add_test(tc, groups_are_named_by_arn_too);
-    return run_cases("log_events", tc);
 }

@@ -62,7 +62,7 @@ static void write_text(const char *text)
     log_file_write(&file, text, strlen(text));
 }
 
-START_TEST(files_are_bounded_and_end_with_whole_lines)
+TEST(files_are_bounded_and_end_with_whole_lines)
 {
     scope(buffer_fini) struct buffer all = {0}, kept = {0};
 
@@ -82,9 +82,8 @@ START_TEST(files_are_bounded_and_end_with_whole_lines)
     ck_assert_int_eq(memcmp(kept.base, all.base + all.len - kept.len, kept.len), 0);
     ck_assert_int_eq(memcmp(kept.base, "line ", 5), 0);
 }
-END_TEST
 
-START_TEST(a_line_that_does_not_end_is_torn_in_the_end)
+TEST(a_line_that_does_not_end_is_torn_in_the_end)
 {
     scope(buffer_fini) struct buffer newest = {0}, older = {0};
 
@@ -95,9 +94,8 @@ START_TEST(a_line_that_does_not_end_is_torn_in_the_end)
     ck_assert(read_age(0, &newest));
     ck_assert_uint_eq(newest.len, 250 - 2 * MAX_BYTES);
 }
-END_TEST
 
-START_TEST(a_file_that_cannot_be_renamed_begins_anew)
+TEST(a_file_that_cannot_be_renamed_begins_anew)
 {
     scope(buffer_fini) struct buffer said = {0};
 
@@ -107,9 +105,8 @@ START_TEST(a_file_that_cannot_be_renamed_begins_anew)
     ck_assert(read_age(0, &said));
     ck_assert_str_eq(buffer_text(&said), "123456789\n");
 }
-END_TEST
 
-START_TEST(what_could_not_be_written_is_told)
+TEST(what_could_not_be_written_is_told)
 {
     scope(buffer_fini) struct buffer said = {0};
     int whole = dup(file.fd), full = open("/dev/full", O_WRONLY | O_CLOEXEC);
@@ -126,9 +123,8 @@ START_TEST(what_could_not_be_written_is_told)
     close(whole);
     close(full);
 }
-END_TEST
 
-START_TEST(an_earlier_file_is_gone_on_with)
+TEST(an_earlier_file_is_gone_on_with)
 {
     scope(buffer_fini) struct buffer said = {0};
 
@@ -140,14 +136,13 @@ START_TEST(an_earlier_file_is_gone_on_with)
     ck_assert(read_age(0, &said));
     ck_assert_str_eq(buffer_text(&said), "one\ntwo\n");
 }
-END_TEST
 
 static uint64_t noon_ms(void)
 {
     return 43200000;
 }
 
-START_TEST(the_longest_name_has_marks_too)
+TEST(the_longest_name_has_marks_too)
 {
     char name[NAME_MAX + 1] = "";
     scope(text_free) char *log = NULL, *marks = NULL;
@@ -165,18 +160,5 @@ START_TEST(the_longest_name_has_marks_too)
     ck_assert_int_eq(remove(marks), 0);
     ck_assert_int_eq(remove(log), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log_file");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, files_are_bounded_and_end_with_whole_lines);
-    tcase_add_test(tc, a_line_that_does_not_end_is_torn_in_the_end);
-    tcase_add_test(tc, a_file_that_cannot_be_renamed_begins_anew);
-    tcase_add_test(tc, what_could_not_be_written_is_told);
-    tcase_add_test(tc, an_earlier_file_is_gone_on_with);
-    tcase_add_test(tc, the_longest_name_has_marks_too);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

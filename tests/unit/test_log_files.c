@@ -83,7 +83,7 @@ static const struct {
     {7, "1\n2\n3\n4\n5\n6"},
 };
 
-START_TEST(the_last_lines_are_found_over_all_files)
+TEST(the_last_lines_are_found_over_all_files, .rows = ROWS(tails))
 {
     struct log_files *files;
 
@@ -95,9 +95,8 @@ START_TEST(the_last_lines_are_found_over_all_files)
     ck_assert_reads(files, tails[_i].text);
     log_files_free(files);
 }
-END_TEST
 
-START_TEST(what_is_written_while_files_age_is_read_once)
+TEST(what_is_written_while_files_age_is_read_once)
 {
     struct log_files *files;
 
@@ -114,9 +113,8 @@ START_TEST(what_is_written_while_files_age_is_read_once)
     ck_assert_reads(files, "");
     log_files_free(files);
 }
-END_TEST
 
-START_TEST(a_container_that_starts_later_is_told_from_its_beginning)
+TEST(a_container_that_starts_later_is_told_from_its_beginning)
 {
     struct log_files *files;
 
@@ -129,9 +127,8 @@ START_TEST(a_container_that_starts_later_is_told_from_its_beginning)
     ck_assert_uint_eq(log_files_count(files), 2);
     log_files_free(files);
 }
-END_TEST
 
-START_TEST(who_was_cut_off_goes_on_where_he_was)
+TEST(who_was_cut_off_goes_on_where_he_was)
 {
     struct log_files *files;
     struct log_place place;
@@ -149,9 +146,8 @@ START_TEST(who_was_cut_off_goes_on_where_he_was)
     ck_assert_reads(files, "2\n3\n");
     log_files_free(files);
 }
-END_TEST
 
-START_TEST(the_longest_name_that_a_container_may_have_is_found)
+TEST(the_longest_name_that_a_container_may_have_is_found)
 {
     char name[LIMIT_NAME_CHARS + 1] = "";
     const struct log_source source = {.task_id = "", .container = name, .name = "stdout"};
@@ -168,18 +164,5 @@ START_TEST(the_longest_name_that_a_container_may_have_is_found)
     log_files_free(files);
     log_stream_close(&stream);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log_files");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, the_last_lines_are_found_over_all_files, 0,
-                        sizeof tails / sizeof *tails);
-    tcase_add_test(tc, what_is_written_while_files_age_is_read_once);
-    tcase_add_test(tc, a_container_that_starts_later_is_told_from_its_beginning);
-    tcase_add_test(tc, who_was_cut_off_goes_on_where_he_was);
-    tcase_add_test(tc, the_longest_name_that_a_container_may_have_is_found);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -133,7 +133,7 @@ static void begin_again(void)
     gather = log_gather_new(scratch);
 }
 
-START_TEST(whole_lines_are_gathered_once)
+TEST(whole_lines_are_gathered_once)
 {
     write_log("main.stdout", "one\n\ntwo\nthr");
     write_log("other.stdout", "not this\n");
@@ -144,7 +144,6 @@ START_TEST(whole_lines_are_gathered_once)
     write_log("main.stderr", "error\n");
     ck_assert_gathered(12, "12:9 three,12:0 error,");
 }
-END_TEST
 
 /* One line, which has a time of the real clock. */
 static void ck_assert_gathered_now(const char *expected)
@@ -154,7 +153,7 @@ static void ck_assert_gathered_now(const char *expected)
     ck_assert_pstr_eq(strchr(seen, ':'), expected);
 }
 
-START_TEST(an_access_log_is_sent_to_its_end_and_then_removed)
+TEST(an_access_log_is_sent_to_its_end_and_then_removed)
 {
     scope(text_free) char *all = access_log_path(scratch, "");
     struct access_log *log;
@@ -173,9 +172,8 @@ START_TEST(an_access_log_is_sent_to_its_end_and_then_removed)
     ck_assert_gathered(14, "nothing");
     ck_assert_int_eq(rmdir(all), 0);
 }
-END_TEST
 
-START_TEST(what_may_have_been_sent_is_sent_again_as_it_was)
+TEST(what_may_have_been_sent_is_sent_again_as_it_was)
 {
     write_log("main.stdout", "one\ntwo\n");
     ck_assert_gathered(10, "10:0 one,10:4 two,");
@@ -190,9 +188,8 @@ START_TEST(what_may_have_been_sent_is_sent_again_as_it_was)
     begin_again(); /* The file says what was sent last: they come again, and are dropped. */
     ck_assert_gathered(30, "21:8 three,");
 }
-END_TEST
 
-START_TEST(what_is_refused_for_now_comes_again)
+TEST(what_is_refused_for_now_comes_again)
 {
     Worker__RefusedLines refusal = WORKER__REFUSED_LINES__INIT, *refused[] = {&refusal};
     uint64_t lost;
@@ -209,7 +206,6 @@ START_TEST(what_is_refused_for_now_comes_again)
     ck_assert_uint_eq(lost, 1);
     ck_assert_gathered(9000, "nothing");
 }
-END_TEST
 
 /* Have the next gatherer take lines together. */
 static void set_begins(const char *begins)
@@ -224,7 +220,7 @@ static void set_begins(const char *begins)
     begin_again();
 }
 
-START_TEST(lines_that_begin_no_event_belong_to_the_one_before)
+TEST(lines_that_begin_no_event_belong_to_the_one_before)
 {
     set_begins("^\\d{2}:");
     write_log("main.stdout", "12: one\n  at a\n  at b\n13: two\n  at c\n");
@@ -233,7 +229,6 @@ START_TEST(lines_that_begin_no_event_belong_to_the_one_before)
     ck_assert_gathered(20, "nothing");
     ck_assert_gathered(1000, "1000:22 13: two\n  at c,");
 }
-END_TEST
 
 /* ---- with marks */
 
@@ -254,7 +249,7 @@ static void write_at(uint64_t ms, const char *text)
     log_file_write(&marked, text, strlen(text));
 }
 
-START_TEST(lines_that_have_waited_have_the_time_when_they_were_written)
+TEST(lines_that_have_waited_have_the_time_when_they_were_written, .rows = 2)
 {
     open_marked(0);
     write_at(100, "one\n");
@@ -265,7 +260,6 @@ START_TEST(lines_that_have_waited_have_the_time_when_they_were_written)
         ck_assert_int_eq(task_dir_retire(scratch, TASK), 0);
     ck_assert_gathered(9000, "100:0 one,100:4 two,200:8 three,200:14 the clock is set back,");
 }
-END_TEST
 
 /* Two of these fill a file of 64 bytes. */
 #define LONG(n) "line " #n " of thirty-two bytes ...."
@@ -286,7 +280,7 @@ static void ck_assert_marks_files(size_t count)
     globfree(&found);
 }
 
-START_TEST(lines_that_went_with_full_files_are_counted_and_told)
+TEST(lines_that_went_with_full_files_are_counted_and_told)
 {
     open_marked(64);
     ck_assert_gathered(50, "nothing"); /* From now on it holds the first file open. */
@@ -300,10 +294,9 @@ START_TEST(lines_that_went_with_full_files_are_counted_and_told)
     settle(500);
     ck_assert_uint_eq(log_gather_dropped(gather), 2);
 }
-END_TEST
 
 /* The file that was being sent is gone, and a newer one may have its number. */
-START_TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
+TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
 {
     Supervise__Shipping *shipping;
     struct stat newest;
@@ -325,9 +318,8 @@ START_TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
         500, "200:67 [cais: 3 lines were dropped before they could be sent],"
              "200:68 " LONG(3) ",200:100 " LONG(4) ",300:132 " LONG(5) ",300:164 " LONG(6) ",");
 }
-END_TEST
 
-START_TEST(an_event_that_spans_two_files_is_sent_again_whole)
+TEST(an_event_that_spans_two_files_is_sent_again_whole)
 {
     set_begins("[135]");
     open_marked(64);
@@ -340,9 +332,8 @@ START_TEST(an_event_that_spans_two_files_is_sent_again_whole)
         begin_again();
     }
 }
-END_TEST
 
-START_TEST(managers_are_told_how_far_the_worker_has_come)
+TEST(managers_are_told_how_far_the_worker_has_come)
 {
     set_begins("^\\d");
     open_marked(0);
@@ -359,9 +350,8 @@ START_TEST(managers_are_told_how_far_the_worker_has_come)
     ck_assert_gathered(2500, "nothing");
     ck_assert_uint_eq(complete_ms, UINT64_MAX);
 }
-END_TEST
 
-START_TEST(a_worker_that_is_behind_says_so)
+TEST(a_worker_that_is_behind_says_so)
 {
     open_marked(0);
     for (int i = 0; i < 5000; i++)
@@ -373,7 +363,6 @@ START_TEST(a_worker_that_is_behind_says_so)
     free(gathered(9001));
     ck_assert(!log_gather_is_behind(gather));
 }
-END_TEST
 
 enum { BUSY_CONTAINERS = 10, BUSY_LINES = 256, BUSY_LINE_BYTES = 1024 };
 
@@ -409,7 +398,7 @@ static void begin_busy_task(void)
 }
 
 /* Managers refuse a call that is too large, and the worker would send it again for ever. */
-START_TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
+TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
 {
     size_t counts[BUSY_CONTAINERS] = {0};
     Worker__Lines *lines;
@@ -429,9 +418,8 @@ START_TEST(the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size)
     for (int i = 0; i < BUSY_CONTAINERS; i++)
         ck_assert_uint_eq(counts[i], 2 * (size_t)BUSY_LINES);
 }
-END_TEST
 
-START_TEST(a_task_that_is_over_is_sent_to_its_end)
+TEST(a_task_that_is_over_is_sent_to_its_end)
 {
     write_log("main.stdout", "one\ntwo");
     ck_assert_gathered(10, "10:0 one,");
@@ -443,25 +431,5 @@ START_TEST(a_task_that_is_over_is_sent_to_its_end)
     ck_assert_gathered(22, "nothing");
     ck_assert_int_eq(access(scratch_path("shipping/" TASK), F_OK), -1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("gather");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, whole_lines_are_gathered_once);
-    tcase_add_test(tc, an_access_log_is_sent_to_its_end_and_then_removed);
-    tcase_add_test(tc, what_may_have_been_sent_is_sent_again_as_it_was);
-    tcase_add_test(tc, what_is_refused_for_now_comes_again);
-    tcase_add_test(tc, lines_that_begin_no_event_belong_to_the_one_before);
-    tcase_add_loop_test(tc, lines_that_have_waited_have_the_time_when_they_were_written, 0, 2);
-    tcase_add_test(tc, lines_that_went_with_full_files_are_counted_and_told);
-    tcase_add_test(tc, the_next_agent_goes_on_with_the_oldest_file_that_is_left);
-    tcase_add_test(tc, an_event_that_spans_two_files_is_sent_again_whole);
-    tcase_add_test(tc, managers_are_told_how_far_the_worker_has_come);
-    tcase_add_test(tc, a_worker_that_is_behind_says_so);
-    tcase_add_test(tc, the_outputs_of_a_busy_task_take_turns_in_calls_of_a_bounded_size);
-    tcase_add_test(tc, a_task_that_is_over_is_sent_to_its_end);
-    return run_cases("log_gather", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -48,7 +48,7 @@ static void ck_assert_entry(const char *message)
     ck_assert_str_eq(found + strlen("\nMESSAGE="), message);
 }
 
-START_TEST(each_line_is_an_entry)
+TEST(each_line_is_an_entry)
 {
     const struct log_source source = {"0123456789abcdef0123456789abcdef", "web", "stderr", false};
     struct log_sink *sink = log_journal_open(path, &source);
@@ -61,9 +61,8 @@ START_TEST(each_line_is_an_entry)
     sink->close(sink);
     ck_assert_entry("three\n");
 }
-END_TEST
 
-START_TEST(a_journal_that_does_not_read_holds_nobody_up_for_long)
+TEST(a_journal_that_does_not_read_holds_nobody_up_for_long)
 {
     const struct log_source source = {"0123456789abcdef0123456789abcdef", "web", "stderr", false};
     struct log_sink *sink = log_journal_open(path, &source);
@@ -73,14 +72,5 @@ START_TEST(a_journal_that_does_not_read_holds_nobody_up_for_long)
     ck_assert_entry("line\n");
     sink->close(sink);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log_journal");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_line_is_an_entry);
-    tcase_add_test(tc, a_journal_that_does_not_read_holds_nobody_up_for_long);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

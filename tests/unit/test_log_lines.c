@@ -42,14 +42,13 @@ static const struct {
     {"marked \\\"b\\\" before", "text=\"marked \\\"b\\\" before\" count=1 last="},
 };
 
-START_TEST(quotes_in_a_value_are_marked)
+TEST(quotes_in_a_value_are_marked, .rows = ROWS(cases))
 {
     ck_assert_ptr_nonnull(strstr(log_text(cases[_i].text), cases[_i].written));
     ck_assert_int_eq(line[0], '2'); /* The year. */
 }
-END_TEST
 
-START_TEST(the_journal_is_told_the_level)
+TEST(the_journal_is_told_the_level)
 {
     int before = dup(STDERR_FILENO);
     FILE *journal = tmpfile();
@@ -72,21 +71,9 @@ START_TEST(the_journal_is_told_the_level)
     close(before);
     unsetenv("JOURNAL_STREAM");
 }
-END_TEST
 
-START_TEST(traces_tell_of_the_source_and_not_of_who_built_it)
+TEST(traces_tell_of_the_source_and_not_of_who_built_it)
 {
     ck_assert_int_eq(err_new(-1), -1);
     ck_assert_int_eq(strncmp(err_trace(), "tests/unit/test_log_lines.c:", 28), 0);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("log_lines");
-
-    tcase_add_loop_test(tc, quotes_in_a_value_are_marked, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, the_journal_is_told_the_level);
-    tcase_add_test(tc, traces_tell_of_the_source_and_not_of_who_built_it);
-    return run_cases("log_lines", tc);
 }

@@ -71,7 +71,7 @@ static const struct {
     {"[a = \"[open\", b = \"\\\"too\"]", "[open \"too", true},
 };
 
-START_TEST(a_pattern_finds_its_lines)
+TEST(a_pattern_finds_its_lines, .rows = ROWS(rows))
 {
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
     char *problem = NULL;
@@ -81,7 +81,6 @@ START_TEST(a_pattern_finds_its_lines)
                       rows[_i].fits,
                   "%s of %s", rows[_i].pattern, rows[_i].line);
 }
-END_TEST
 
 static const struct {
     const char *pattern, *line, *selector, *value;
@@ -97,7 +96,7 @@ static const struct {
     {"[level, rest]", "WARN \"a \\\" b\"", "$rest", "a \\\" b"},
 };
 
-START_TEST(a_selector_finds_its_value)
+TEST(a_selector_finds_its_value, .rows = ROWS(selected))
 {
     scope(log_pattern_free) struct log_pattern *pattern = NULL;
     struct log_selection selection = {.selector = selected[_i].selector};
@@ -110,7 +109,6 @@ START_TEST(a_selector_finds_its_value)
     ck_assert_pstr_eq(selection.value, selected[_i].value);
     free(selection.value);
 }
-END_TEST
 
 static const struct {
     const char *pattern, *why;
@@ -143,7 +141,7 @@ static const struct {
     {"{ $.a = \"b }", "quotation"},
 };
 
-START_TEST(what_is_no_pattern_is_refused)
+TEST(what_is_no_pattern_is_refused, .rows = ROWS(refused))
 {
     struct log_pattern *pattern = NULL;
     scope(text_free) char *problem = NULL;
@@ -152,9 +150,8 @@ START_TEST(what_is_no_pattern_is_refused)
                      LOG_PATTERN_REFUSED);
     ck_assert_ptr_nonnull(strstr(problem, refused[_i].why));
 }
-END_TEST
 
-START_TEST(a_deep_pattern_is_refused)
+TEST(a_deep_pattern_is_refused)
 {
     char text[LOG_PATTERN_CHARS + 1];
     struct log_pattern *pattern = NULL;
@@ -165,7 +162,6 @@ START_TEST(a_deep_pattern_is_refused)
     text[sizeof text - 1] = '\0';
     ck_assert_int_eq(log_pattern_parse(text, &pattern, &problem), LOG_PATTERN_REFUSED);
 }
-END_TEST
 
 /* Is the expression found in a line of so many letters a between these two texts? */
 static bool finds(const char *regex, const char *begin, size_t count, const char *end)
@@ -181,15 +177,14 @@ static bool finds(const char *regex, const char *begin, size_t count, const char
     return log_pattern_fits(pattern, (struct bytes){line.base, line.len});
 }
 
-START_TEST(an_ordinary_expression_is_found_in_a_long_line)
+TEST(an_ordinary_expression_is_found_in_a_long_line)
 {
     ck_assert(finds("%.*ERROR%", "", 2000, "\nERROR"));
     ck_assert(finds("%.*ERROR%", "ERROR", 120000, ""));
     ck_assert(finds("%ERROR%", "", 250000, "ERROR"));
 }
-END_TEST
 
-START_TEST(an_expression_that_needs_much_memory_gives_up)
+TEST(an_expression_that_needs_much_memory_gives_up)
 {
     scope(buffer_fini) struct buffer regex = {0};
 
@@ -200,9 +195,8 @@ START_TEST(an_expression_that_needs_much_memory_gives_up)
     ck_assert(finds(buffer_text(&regex), "", 1, "z"));
     ck_assert(!finds(buffer_text(&regex), "", 20, "z")); /* It would take 100 MB. */
 }
-END_TEST
 
-START_TEST(the_work_for_a_line_is_bounded_as_a_whole)
+TEST(the_work_for_a_line_is_bounded_as_a_whole)
 {
     /* No place in the line needs many steps, but all of them together do. */
     ck_assert(finds("%a{1,500}[^c][bc]%", "", 50, " b"));
@@ -210,19 +204,4 @@ START_TEST(the_work_for_a_line_is_bounded_as_a_whole)
     /* These steps are few, but each one reads up to 60,000 characters. */
     ck_assert(!finds("%(?:[ab]{60000}[cd]|x)%", "", 250000, " x"));
     ck_assert(!finds("%(?:[ab]+[cd]|x)%", "", 250000, " x"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("pattern");
-
-    tcase_add_loop_test(tc, a_pattern_finds_its_lines, 0, ROWS(rows));
-    tcase_add_loop_test(tc, a_selector_finds_its_value, 0, ROWS(selected));
-    tcase_add_loop_test(tc, what_is_no_pattern_is_refused, 0, ROWS(refused));
-    tcase_add_test(tc, a_deep_pattern_is_refused);
-    tcase_add_test(tc, an_ordinary_expression_is_found_in_a_long_line);
-    tcase_add_test(tc, an_expression_that_needs_much_memory_gives_up);
-    tcase_add_test(tc, the_work_for_a_line_is_bounded_as_a_whole);
-    return run_cases("log_pattern", tc);
 }

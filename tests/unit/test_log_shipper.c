@@ -171,14 +171,13 @@ static void name_managers(unsigned from, unsigned count)
     managers.count = count;
 }
 
-START_TEST(managers_that_came_later_are_asked_however_many_there_were)
+TEST(managers_that_came_later_are_asked_however_many_there_were)
 {
     name_managers(0, DIRECTORY_MAX);
     loop_until(all[0].asked > 0 && all[DIRECTORY_MAX - 1].asked > 0);
     name_managers(DIRECTORY_MAX, 3);
     loop_until(all[DIRECTORY_MAX].asked > 0 && all[DIRECTORY_MAX + 2].asked > 0);
 }
-END_TEST
 
 static void three_in_zones(const char *first, const char *second, const char *third)
 {
@@ -189,7 +188,7 @@ static void three_in_zones(const char *first, const char *second, const char *th
 }
 
 /* In one of the three turns it is the manager that this worker asks last. */
-START_TEST(the_first_lines_too_are_kept_in_two_zones)
+TEST(the_first_lines_too_are_kept_in_two_zones, .rows = 3)
 {
     unsigned before;
 
@@ -201,10 +200,9 @@ START_TEST(the_first_lines_too_are_kept_in_two_zones)
     loop_until(copies() >= before + 2);
     ck_assert_uint_eq(all[_i].lines, 2);
 }
-END_TEST
 
 /* No call ever ends by its timeout here. */
-START_TEST(a_manager_that_is_silent_holds_no_lines_up)
+TEST(a_manager_that_is_silent_holds_no_lines_up, .rows = 3)
 {
     struct manager *one = &all[(_i + 1) % 3], *other = &all[(_i + 2) % 3];
 
@@ -215,9 +213,8 @@ START_TEST(a_manager_that_is_silent_holds_no_lines_up)
     loop_until(copies() == 4);
     ck_assert(one->lines == 2 && other->lines == 2);
 }
-END_TEST
 
-START_TEST(a_manager_that_does_not_know_the_task_holds_no_lines_up)
+TEST(a_manager_that_does_not_know_the_task_holds_no_lines_up, .rows = 3)
 {
     three_in_zones("a", "b", "c");
     all[_i].refuses = true;
@@ -226,9 +223,8 @@ START_TEST(a_manager_that_does_not_know_the_task_holds_no_lines_up)
     loop_until(copies() >= 4);
     ck_assert(all[(_i + 1) % 3].lines == 2 && all[(_i + 2) % 3].lines == 2);
 }
-END_TEST
 
-START_TEST(a_manager_that_has_stood_in_is_told_that_no_more_comes)
+TEST(a_manager_that_has_stood_in_is_told_that_no_more_comes)
 {
     struct manager *stand_in;
 
@@ -242,17 +238,5 @@ START_TEST(a_manager_that_has_stood_in_is_told_that_no_more_comes)
     loop_until(copies() == 5 && stand_in->calls_without == 1);
     ck_assert_uint_eq(stand_in->lines, 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log_shipper");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, managers_that_came_later_are_asked_however_many_there_were);
-    tcase_add_loop_test(tc, the_first_lines_too_are_kept_in_two_zones, 0, 3);
-    tcase_add_loop_test(tc, a_manager_that_is_silent_holds_no_lines_up, 0, 3);
-    tcase_add_loop_test(tc, a_manager_that_does_not_know_the_task_holds_no_lines_up, 0, 3);
-    tcase_add_test(tc, a_manager_that_has_stood_in_is_told_that_no_more_comes);
-    return run_cases("log_shipper", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

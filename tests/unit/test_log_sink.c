@@ -52,7 +52,7 @@ static void say_two_things(void)
     log_warning("said.so number=%d", 3);
 }
 
-START_TEST(a_line_has_a_time_a_name_a_level_and_the_event)
+TEST(a_line_has_a_time_a_name_a_level_and_the_event)
 {
     char line[200];
 
@@ -60,9 +60,8 @@ START_TEST(a_line_has_a_time_a_name_a_level_and_the_event)
     ck_assert_int_eq(line[10], 'T');
     ck_assert_str_eq(line + strlen("2026-01-01T00:00:00.000Z"), " m7 warning said.so number=3\n");
 }
-END_TEST
 
-START_TEST(who_takes_events_has_them_alone)
+TEST(who_takes_events_has_them_alone)
 {
     char line[200];
 
@@ -73,9 +72,8 @@ START_TEST(who_takes_events_has_them_alone)
     ck_assert_int_eq(taken_level, LOG_WARNING);
     ck_assert_uint_eq(taken_count, 1);
 }
-END_TEST
 
-START_TEST(an_endless_event_is_cut)
+TEST(an_endless_event_is_cut)
 {
     char *text = malloc(9001);
 
@@ -87,15 +85,5 @@ START_TEST(an_endless_event_is_cut)
     ck_assert_uint_lt(strlen(taken), 4096);
     free(text);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("log_sink");
-
-    tcase_add_checked_fixture(tc, NULL, tear_down);
-    tcase_add_test(tc, a_line_has_a_time_a_name_a_level_and_the_event);
-    tcase_add_test(tc, who_takes_events_has_them_alone);
-    tcase_add_test(tc, an_endless_event_is_cut);
-    return run_cases("net", tc);
-}
+SUITE(.tear_down = tear_down);

@@ -77,7 +77,7 @@ static void ck_assert_found(const struct log_search *search, size_t most, bool b
 
 static const struct log_search all = {.group = GROUP, .until_ms = UINT64_MAX};
 
-START_TEST(lines_are_found_by_group_stream_and_time)
+TEST(lines_are_found_by_group_stream_and_time, .rows = 2)
 {
     struct log_search search = all;
 
@@ -96,9 +96,8 @@ START_TEST(lines_are_found_by_group_stream_and_time)
     search.from_ms = search.until_ms = 20;
     ck_assert_found(&search, 10, false, "two ");
 }
-END_TEST
 
-START_TEST(what_came_twice_is_there_once)
+TEST(what_came_twice_is_there_once)
 {
     append(GROUP, "a", 10, "one");
     open_again(0);
@@ -106,7 +105,6 @@ START_TEST(what_came_twice_is_there_once)
     append(GROUP, "a", 11, "two");
     ck_assert_found(&all, 10, false, "one two ");
 }
-END_TEST
 
 /* Hundred at a time. */
 static void append_many(unsigned from, unsigned until)
@@ -130,7 +128,7 @@ static void append_many(unsigned from, unsigned until)
     }
 }
 
-START_TEST(large_chunks_have_what_small_ones_had)
+TEST(large_chunks_have_what_small_ones_had)
 {
     static const char *const words[] = {"rare"};
     struct log_search search = all;
@@ -150,9 +148,8 @@ START_TEST(large_chunks_have_what_small_ones_had)
     search.until_ms = 1142;
     ck_assert_found(&search, 10, false, "n142 rare ");
 }
-END_TEST
 
-START_TEST(streams_are_known_and_deleted_ones_lose_their_lines)
+TEST(streams_are_known_and_deleted_ones_lose_their_lines)
 {
     scope(log_batch_fini) struct log_batch deletion = {0}, known = {0};
     uint32_t index = log_batch_stream(&deletion, "a");
@@ -172,7 +169,6 @@ START_TEST(streams_are_known_and_deleted_ones_lose_their_lines)
     ck_assert_uint_eq(known.streams[index].deleted_ms, 20);
     ck_assert_uint_eq(known.streams[index].newest_ms, 30);
 }
-END_TEST
 
 static bool files_have(const char *text)
 {
@@ -192,7 +188,7 @@ static bool files_have(const char *text)
     return has;
 }
 
-START_TEST(an_enciphered_store_shows_nothing_without_its_key)
+TEST(an_enciphered_store_shows_nothing_without_its_key)
 {
     static const uint8_t key[SEAL_KEY_BYTES] = {1, 2, 3};
 
@@ -212,7 +208,6 @@ START_TEST(an_enciphered_store_shows_nothing_without_its_key)
     open_store(MOST_BYTES, 0);
     ck_assert_found(&all, 10, false, "");
 }
-END_TEST
 
 /* Damage each file at some place. */
 static void damage(const char *ending, bool cuts)
@@ -235,7 +230,7 @@ static void damage(const char *ending, bool cuts)
     closedir(dir);
 }
 
-START_TEST(a_half_written_end_costs_that_chunk_alone)
+TEST(a_half_written_end_costs_that_chunk_alone)
 {
     struct log_store_counts counts;
 
@@ -247,9 +242,8 @@ START_TEST(a_half_written_end_costs_that_chunk_alone)
     log_store_counts(store, &counts);
     ck_assert_uint_eq(counts.damaged, 1);
 }
-END_TEST
 
-START_TEST(damaged_chunks_are_passed_over)
+TEST(damaged_chunks_are_passed_over)
 {
     struct log_store_counts counts;
 
@@ -261,14 +255,13 @@ START_TEST(damaged_chunks_are_passed_over)
     log_store_counts(store, &counts);
     ck_assert_uint_eq(counts.damaged, 1);
 }
-END_TEST
 
 static uint64_t keep_from(void *context, uint64_t group)
 {
     return group == GROUP ? *(const uint64_t *)context : UINT64_MAX;
 }
 
-START_TEST(what_is_too_old_goes_and_what_has_no_group)
+TEST(what_is_too_old_goes_and_what_has_no_group)
 {
     struct log_search other = all;
     uint64_t from_ms = 15;
@@ -286,9 +279,8 @@ START_TEST(what_is_too_old_goes_and_what_has_no_group)
         open_again(0);
     }
 }
-END_TEST
 
-START_TEST(the_oldest_goes_when_there_is_no_room)
+TEST(the_oldest_goes_when_there_is_no_room)
 {
     struct log_store_counts counts;
 
@@ -309,9 +301,8 @@ START_TEST(the_oldest_goes_when_there_is_no_room)
         log_page_fini(&page);
     }
 }
-END_TEST
 
-START_TEST(chunks_without_differences_are_read)
+TEST(chunks_without_differences_are_read)
 {
     static const char digits[] =
         "434149534c4f47310000000000000007000000000000000a000000000000000b000000020000000000000022"
@@ -330,9 +321,8 @@ START_TEST(chunks_without_differences_are_read)
     search.until_ms = 11;
     ck_assert_found(&search, 10, false, "one two ");
 }
-END_TEST
 
-START_TEST(a_small_store_stays_small)
+TEST(a_small_store_stays_small)
 {
     struct log_store_counts counts;
 
@@ -342,10 +332,9 @@ START_TEST(a_small_store_stays_small)
     log_store_counts(store, &counts);
     ck_assert_uint_le(counts.bytes, 40 << 10);
 }
-END_TEST
 
 /* The lines of one call come group by group, with no time between them to finish a file. */
-START_TEST(a_small_store_takes_a_call_that_is_larger_than_its_files)
+TEST(a_small_store_takes_a_call_that_is_larger_than_its_files)
 {
     scope(text_free) char *text = mem_format("%65536s", "long");
 
@@ -356,7 +345,6 @@ START_TEST(a_small_store_takes_a_call_that_is_larger_than_its_files)
     ck_assert(log_store_is_full(store));
     ck_assert_found(&all, 10, false, "short ");
 }
-END_TEST
 
 /* ---- nobody waits. Each of these would hang if a lock were held meanwhile. */
 
@@ -379,7 +367,7 @@ static int append_and_search(void)
     return 0;
 }
 
-START_TEST(lines_come_and_are_found_while_a_file_is_finished)
+TEST(lines_come_and_are_found_while_a_file_is_finished)
 {
     append(GROUP, "a", 10, "one");
     while_renaming = append_and_search;
@@ -388,7 +376,6 @@ START_TEST(lines_come_and_are_found_while_a_file_is_finished)
     open_again(0);
     ck_assert_found(&all, 10, false, "one two ");
 }
-END_TEST
 
 static bool append_and_finish(void *context, const struct log_line *line, struct bytes text)
 {
@@ -398,7 +385,7 @@ static bool append_and_finish(void *context, const struct log_line *line, struct
     return true;
 }
 
-START_TEST(lines_come_and_files_are_finished_during_a_search)
+TEST(lines_come_and_files_are_finished_during_a_search)
 {
     struct log_search search = all;
 
@@ -408,7 +395,6 @@ START_TEST(lines_come_and_files_are_finished_during_a_search)
     ck_assert_found(&search, 10, false, "one two ");
     ck_assert_found(&all, 10, false, "one two later later ");
 }
-END_TEST
 
 static uint64_t append_and_keep_none(void *context, uint64_t group)
 {
@@ -417,21 +403,20 @@ static uint64_t append_and_keep_none(void *context, uint64_t group)
     return 15;
 }
 
-START_TEST(lines_come_while_old_ones_are_cut_out)
+TEST(lines_come_while_old_ones_are_cut_out)
 {
     append(GROUP, "a", 10, "old");
     ck_assert_int_eq(log_store_finish(store), 0);
     log_store_tidy(store, append_and_keep_none, NULL);
     ck_assert_found(&all, 10, false, "new ");
 }
-END_TEST
 
 static int have_no_space(void)
 {
     return ENOSPC;
 }
 
-START_TEST(a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more)
+TEST(a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more, .rows = 2)
 {
     const struct log_batch none = {0};
 
@@ -449,11 +434,10 @@ START_TEST(a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more)
     append(GROUP, "a", 12, "three");
     ck_assert_found(&all, 10, false, "one two three ");
 }
-END_TEST
 
 /* ---- words */
 
-START_TEST(a_piece_is_found_where_memmem_finds_it)
+TEST(a_piece_is_found_where_memmem_finds_it, .in = "words")
 {
     struct rng rng;
 
@@ -474,7 +458,6 @@ START_TEST(a_piece_is_found_where_memmem_finds_it)
         free(text);
     }
 }
-END_TEST
 
 static const struct {
     const char *text, *piece;
@@ -487,14 +470,13 @@ static const struct {
     {"gr\xc3\xbc\xc3\x9f", "gr", false},
 };
 
-START_TEST(a_word_is_no_part_of_a_longer_one)
+TEST(a_word_is_no_part_of_a_longer_one, .in = "words", .rows = ROWS(pieces))
 {
     const struct bytes text = {pieces[_i].text, strlen(pieces[_i].text)};
 
     ck_assert_int_eq(word_is_in(text, (struct bytes){pieces[_i].piece, strlen(pieces[_i].piece)}),
                      pieces[_i].is_in);
 }
-END_TEST
 
 static bool always(void *context)
 {
@@ -502,7 +484,7 @@ static bool always(void *context)
     return true;
 }
 
-START_TEST(a_search_without_time_gets_on_page_by_page)
+TEST(a_search_without_time_gets_on_page_by_page)
 {
     struct log_search search = {.group = GROUP, .until_ms = UINT64_MAX, .should_stop = always};
 
@@ -520,31 +502,6 @@ START_TEST(a_search_without_time_gets_on_page_by_page)
     search.from_ms = 29;
     ck_assert_found(&search, 10, false, "three four five ");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *files = tcase_create("files"), *words = tcase_create("words");
-
-    tcase_add_checked_fixture(files, set_up, tear_down);
-    tcase_add_loop_test(files, lines_are_found_by_group_stream_and_time, 0, 2);
-    tcase_add_test(files, a_search_without_time_gets_on_page_by_page);
-    tcase_add_test(files, what_came_twice_is_there_once);
-    tcase_add_test(files, large_chunks_have_what_small_ones_had);
-    tcase_add_test(files, streams_are_known_and_deleted_ones_lose_their_lines);
-    tcase_add_test(files, an_enciphered_store_shows_nothing_without_its_key);
-    tcase_add_test(files, a_half_written_end_costs_that_chunk_alone);
-    tcase_add_test(files, damaged_chunks_are_passed_over);
-    tcase_add_test(files, what_is_too_old_goes_and_what_has_no_group);
-    tcase_add_test(files, the_oldest_goes_when_there_is_no_room);
-    tcase_add_test(files, chunks_without_differences_are_read);
-    tcase_add_test(files, a_small_store_stays_small);
-    tcase_add_test(files, a_small_store_takes_a_call_that_is_larger_than_its_files);
-    tcase_add_test(files, lines_come_and_are_found_while_a_file_is_finished);
-    tcase_add_test(files, lines_come_and_files_are_finished_during_a_search);
-    tcase_add_test(files, lines_come_while_old_ones_are_cut_out);
-    tcase_add_loop_test(files, a_store_that_cannot_finish_keeps_its_lines_and_takes_few_more, 0, 2);
-    tcase_add_test(words, a_piece_is_found_where_memmem_finds_it);
-    tcase_add_loop_test(words, a_word_is_no_part_of_a_longer_one, 0, ROWS(pieces));
-    return run_cases("log_store", files, words);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("words");

@@ -28,14 +28,13 @@ static uint64_t complete_at(uint64_t now_ms)
     return log_writers_complete_ms(writers, GROUP, now_ms);
 }
 
-START_TEST(a_group_that_no_worker_writes_to_is_complete)
+TEST(a_group_that_no_worker_writes_to_is_complete)
 {
     note("a", OTHER, NOW_MS, NOW_MS);
     ck_assert_uint_eq(complete_at(NOW_MS), UINT64_MAX);
 }
-END_TEST
 
-START_TEST(the_worker_that_is_furthest_behind_decides)
+TEST(the_worker_that_is_furthest_behind_decides)
 {
     note("a", GROUP, NOW_MS - 2000, NOW_MS);
     note("b", GROUP, NOW_MS - 1000, NOW_MS);
@@ -45,23 +44,12 @@ START_TEST(the_worker_that_is_furthest_behind_decides)
     note("b", 0, 0, NOW_MS);
     ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_ARRIVES_MS);
 }
-END_TEST
 
-START_TEST(a_worker_that_is_gone_or_far_behind_is_not_waited_for)
+TEST(a_worker_that_is_gone_or_far_behind_is_not_waited_for)
 {
     note("a", GROUP, 1, NOW_MS);
     ck_assert_uint_eq(complete_at(NOW_MS), NOW_MS - LOG_AWAITED_MS);
     ck_assert_uint_eq(complete_at(NOW_MS + LOG_AWAITED_MS + 1), UINT64_MAX);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("writers");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_group_that_no_worker_writes_to_is_complete);
-    tcase_add_test(tc, the_worker_that_is_furthest_behind_decides);
-    tcase_add_test(tc, a_worker_that_is_gone_or_far_behind_is_not_waited_for);
-    return run_cases("log_writers", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -75,7 +75,7 @@ static void tear_down_looks(void)
     tear_down();
 }
 
-START_TEST(what_three_managers_do_is_told_and_holds)
+TEST(what_three_managers_do_is_told_and_holds)
 {
     struct server *first = leader();
 
@@ -96,9 +96,8 @@ START_TEST(what_three_managers_do_is_told_and_holds)
     ck_assert_uint_eq(told[FACT_SERVICE], 3);
     ck_assert_uint_gt(told[FACT_WORKER], 3 * WORKERS); /* Also when room was taken. */
 }
-END_TEST
 
-START_TEST(a_row_says_what_the_tables_do)
+TEST(a_row_says_what_the_tables_do)
 {
     struct server *first = leader();
 
@@ -122,9 +121,8 @@ START_TEST(a_row_says_what_the_tables_do)
     ck_assert_ptr_nonnull(
         strstr(said, " service_seq=1 deployment_seq=1 state=3 desired_stopped=0"));
 }
-END_TEST
 
-START_TEST(a_worker_that_is_given_up_is_named_once_by_each)
+TEST(a_worker_that_is_given_up_is_named_once_by_each)
 {
     waits_for = FACT_LOST;
     add_workers();
@@ -134,9 +132,8 @@ START_TEST(a_worker_that_is_given_up_is_named_once_by_each)
     ck_assert_uint_eq(told[FACT_LOST], CORES);
     ck_assert_ptr_nonnull(strstr(said, " id=00000000000000000000000000000003"));
 }
-END_TEST
 
-START_TEST(a_leader_that_comes_back_is_told_from_where_it_was)
+TEST(a_leader_that_comes_back_is_told_from_where_it_was)
 {
     struct server *first = leader();
     size_t at = (size_t)(first - servers);
@@ -158,17 +155,5 @@ START_TEST(a_leader_that_comes_back_is_told_from_where_it_was)
     ck_assert_uint_eq(looks[0].committed, looks[1].committed);
     ck_assert_uint_eq(looks[0].committed, looks[2].committed);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("look");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up_looks, tear_down_looks);
-    tcase_add_test(tc, what_three_managers_do_is_told_and_holds);
-    tcase_add_test(tc, a_row_says_what_the_tables_do);
-    tcase_add_test(tc, a_worker_that_is_given_up_is_named_once_by_each);
-    tcase_add_test(tc, a_leader_that_comes_back_is_told_from_where_it_was);
-    return run_cases("look", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up_looks, .tear_down = tear_down_looks);

@@ -70,7 +70,7 @@ static const struct {
     {"ResourceName", "arn:aws:ecs:us-east-1:000000000000:service/default/web4", 1},
 };
 
-START_TEST(events_are_found_by_attributes)
+TEST(events_are_found_by_attributes, .rows = ROWS(attributes))
 {
     Cloudtrail__LookupAttribute attribute = CLOUDTRAIL__LOOKUP_ATTRIBUTE__INIT, *list = &attribute;
     Cloudtrail__LookupEventsRequest request = LOOKUP_INIT;
@@ -85,9 +85,8 @@ START_TEST(events_are_found_by_attributes)
     ck_assert_ptr_null(response->next_token);
     message_free(&response->base);
 }
-END_TEST
 
-START_TEST(events_are_found_by_time)
+TEST(events_are_found_by_time)
 {
     Cloudtrail__LookupEventsRequest request = LOOKUP_INIT;
     Cloudtrail__LookupEventsResponse *response;
@@ -100,9 +99,8 @@ START_TEST(events_are_found_by_time)
     ck_assert_int_eq(response->events[9]->event_time, (int64_t)START_MS + 1000);
     message_free(&response->base);
 }
-END_TEST
 
-START_TEST(what_is_no_record_is_passed_over)
+TEST(what_is_no_record_is_passed_over)
 {
     static const char *const lines[] = {
         "",
@@ -131,13 +129,12 @@ START_TEST(what_is_no_record_is_passed_over)
     lookup_end(&lookup, (Cloudtrail__LookupEventsResponse *)response);
     message_free(response);
 }
-END_TEST
 
 /* ---- all of them */
 
 enum { MANAGERS = 3, EVENTS = 400 };
 
-START_TEST(pages_follow_each_other)
+TEST(pages_follow_each_other)
 {
     Cloudtrail__LookupEventsRequest request = LOOKUP_INIT;
     unsigned next = EVENTS;
@@ -173,7 +170,6 @@ START_TEST(pages_follow_each_other)
     } while (token);
     ck_assert_uint_eq(next, 0);
 }
-END_TEST
 
 static const struct {
     const char *arn, *type;
@@ -188,23 +184,10 @@ static const struct {
     {"web", ""},
 };
 
-START_TEST(resources_have_types)
+TEST(resources_have_types, .rows = ROWS(types))
 {
     scope(buffer_fini) struct buffer type = {0};
 
     resource_type_append(types[_i].arn, &type);
     ck_assert_str_eq(buffer_text(&type), types[_i].type);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("lookup");
-
-    tcase_add_loop_test(tc, events_are_found_by_attributes, 0, ROWS(attributes));
-    tcase_add_test(tc, events_are_found_by_time);
-    tcase_add_test(tc, what_is_no_record_is_passed_over);
-    tcase_add_test(tc, pages_follow_each_other);
-    tcase_add_loop_test(tc, resources_have_types, 0, ROWS(types));
-    return run_cases("lookup", tc);
 }

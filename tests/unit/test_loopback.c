@@ -7,15 +7,14 @@
 #include "server/worker/network/loopback.h"
 #include "tests/unit/cases.h"
 
-START_TEST(workers_at_loopback_addresses_can)
+TEST(workers_at_loopback_addresses_can)
 {
     ck_assert(loopback_is("127.1.2.1"));
     ck_assert(!loopback_is("10.0.0.1"));
     ck_assert(!loopback_is("::1"));
 }
-END_TEST
 
-START_TEST(each_task_has_another_where_no_worker_is)
+TEST(each_task_has_another_where_no_worker_is)
 {
     Ecs__RegisterTaskDefinitionRequest definition = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     char one[INET_ADDRSTRLEN], other[INET_ADDRSTRLEN];
@@ -32,14 +31,4 @@ START_TEST(each_task_has_another_where_no_worker_is)
     ck_assert_str_eq(interface->address, "127.130.2.255");
     ck_assert_str_eq(interface->mac, "0a:58:7f:82:02:ff");
     state__network_interface__free_unpacked(interface, NULL);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("loopback");
-
-    tcase_add_test(tcase, workers_at_loopback_addresses_can);
-    tcase_add_test(tcase, each_task_has_another_where_no_worker_is);
-    return run_cases("loopback", tcase);
 }

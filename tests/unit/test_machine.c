@@ -99,7 +99,7 @@ static void start_supervisor(struct proc *out, struct proc *out_grandchild)
     close(ends[1]);
 }
 
-START_TEST(losing_a_machine_ends_its_tasks_to_the_last_descendant)
+TEST(losing_a_machine_ends_its_tasks_to_the_last_descendant)
 {
     struct proc supervisor, grandchild;
     int status;
@@ -116,9 +116,8 @@ START_TEST(losing_a_machine_ends_its_tasks_to_the_last_descendant)
     ck_assert_uint_eq(machine_task_count(dir), 0);
     ck_assert_uint_eq(machine_destroy_tasks(dir), 0);
 }
-END_TEST
 
-START_TEST(stopping_tasks_is_left_to_their_supervisors)
+TEST(stopping_tasks_is_left_to_their_supervisors)
 {
     struct proc supervisor, grandchild;
     int status;
@@ -130,7 +129,6 @@ START_TEST(stopping_tasks_is_left_to_their_supervisors)
     ck_assert_int_eq(proc_state(&grandchild), PROC_RUNNING);
     ck_assert_int_eq(proc_signal(&grandchild, SIGKILL), 0);
 }
-END_TEST
 
 /* A process with the command line of a supervisor: a shell whose script is called `shim` and
  * waits for a line that never comes. */
@@ -164,7 +162,7 @@ static void start_namesake(const char *path, struct proc *out)
     close(ends[1]);
 }
 
-START_TEST(a_stray_is_found_by_how_it_was_started)
+TEST(a_stray_is_found_by_how_it_was_started)
 {
     struct proc inside, outside;
     char path[96];
@@ -178,9 +176,8 @@ START_TEST(a_stray_is_found_by_how_it_was_started)
     ck_assert_int_eq(proc_state(&outside), PROC_RUNNING);
     ck_assert_int_eq(proc_signal(&outside, SIGKILL), 0);
 }
-END_TEST
 
-START_TEST(a_process_is_known_by_more_than_its_pid)
+TEST(a_process_is_known_by_more_than_its_pid)
 {
     struct proc self, other;
 
@@ -194,9 +191,8 @@ START_TEST(a_process_is_known_by_more_than_its_pid)
     ck_assert_int_eq(proc_signal(&(struct proc){0}, SIGKILL), -ESRCH);
     ck_assert_int_eq(proc_state(&(struct proc){0}), PROC_GONE);
 }
-END_TEST
 
-START_TEST(stopped_and_gone_are_seen)
+TEST(stopped_and_gone_are_seen)
 {
     struct proc child;
     int status;
@@ -216,17 +212,5 @@ START_TEST(stopped_and_gone_are_seen)
     waitpid(pid, &status, 0);
     ck_assert_int_eq(proc_identify(pid, &child), -ESRCH);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("machine");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, losing_a_machine_ends_its_tasks_to_the_last_descendant);
-    tcase_add_test(tc, stopping_tasks_is_left_to_their_supervisors);
-    tcase_add_test(tc, a_stray_is_found_by_how_it_was_started);
-    tcase_add_test(tc, a_process_is_known_by_more_than_its_pid);
-    tcase_add_test(tc, stopped_and_gone_are_seen);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -35,7 +35,7 @@ static const struct {
     {"promoting a voter changes nothing", "VV", 0, MANAGE_PROMOTE, NULL},
 };
 
-START_TEST(a_majority_must_answer_afterwards)
+TEST(a_majority_must_answer_afterwards, .rows = ROWS(cases))
 {
     struct member members[LIMIT_MANAGERS] = {0};
     bool answers[LIMIT_MANAGERS];
@@ -55,10 +55,9 @@ START_TEST(a_majority_must_answer_afterwards)
         ck_assert_str_eq(said, cases[_i].said);
     free(said);
 }
-END_TEST
 
 /* Found by the simulator: of two voters the leader left itself out, and crashed. */
-START_TEST(a_leader_may_not_leave_one_voter_that_has_not_heard_of_it)
+TEST(a_leader_may_not_leave_one_voter_that_has_not_heard_of_it)
 {
     static const struct {
         const char *roles;
@@ -94,9 +93,8 @@ START_TEST(a_leader_may_not_leave_one_voter_that_has_not_heard_of_it)
         free(said);
     }
 }
-END_TEST
 
-START_TEST(names_are_told_as_people_do)
+TEST(names_are_told_as_people_do)
 {
     static const char *const told[] = {"", "m1", "m1 and m2", "m1, m2 and m3"};
     struct member members[3] = {0};
@@ -109,15 +107,4 @@ START_TEST(names_are_told_as_people_do)
         ck_assert_str_eq(names, told[count]);
         free(names);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("manage");
-
-    tcase_add_loop_test(tc, a_majority_must_answer_afterwards, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, a_leader_may_not_leave_one_voter_that_has_not_heard_of_it);
-    tcase_add_test(tc, names_are_told_as_people_do);
-    return run_cases("manager", tc);
 }

@@ -9,7 +9,7 @@
 
 enum { PAGE_BYTES = 65536 };
 
-START_TEST(each_is_a_policy_under_its_arn)
+TEST(each_is_a_policy_under_its_arn)
 {
     for (size_t i = 0; i < managed_policy_count(); i++) {
         const struct managed_policy *managed = managed_policy_at(i);
@@ -26,10 +26,9 @@ START_TEST(each_is_a_policy_under_its_arn)
     }
     ck_assert_ptr_null(managed_policy_find("arn:aws:iam::aws:policy/Nobody"));
 }
-END_TEST
 
 /* docs/policies.md has them all, in the same words. */
-START_TEST(the_page_lists_them)
+TEST(the_page_lists_them)
 {
     scope(text_free) char *page = mem_zeroed(PAGE_BYTES, 1);
     FILE *file = fopen(TESTS_DIR "/../docs/policies.md", "r");
@@ -46,7 +45,6 @@ START_TEST(the_page_lists_them)
         ck_assert_msg(strstr(page, row), "missing: %s", row);
     }
 }
-END_TEST
 
 #define AWS      "arn:aws:iam::aws:policy/"
 #define SECRET   "arn:aws:secretsmanager:us-east-1:" ACCOUNT ":secret:db-a1b2c3"
@@ -82,7 +80,7 @@ static const struct {
     {AWS "AmazonSQSReadOnlyAccess", "sqs:ReceiveMessage", QUEUE, "", false},
 };
 
-START_TEST(it_allows_what_aws_says)
+TEST(it_allows_what_aws_says, .rows = ROWS(rows))
 {
     const struct managed_policy *managed = managed_policy_find(rows[_i].policy);
     scope(some_keys_fini) struct some_keys keys;
@@ -93,15 +91,4 @@ START_TEST(it_allows_what_aws_says)
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert_int_eq(allows(managed->document, &question), rows[_i].allows);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *managed = tcase_create("managed");
-
-    tcase_add_test(managed, each_is_a_policy_under_its_arn);
-    tcase_add_test(managed, the_page_lists_them);
-    tcase_add_loop_test(managed, it_allows_what_aws_says, 0, ROWS(rows));
-    return run_cases("managed", managed);
 }

@@ -192,7 +192,7 @@ static void push(struct fake *fake, unsigned task, bool stop)
 
 /* ---- the order of things */
 
-START_TEST(it_registers_then_reports_then_pulls_everything)
+TEST(it_registers_then_reports_then_pulls_everything)
 {
     const char *one[] = {fakes[0].address};
 
@@ -205,9 +205,8 @@ START_TEST(it_registers_then_reports_then_pulls_everything)
     ck_assert_str_eq(buffer_text(&fakes[0].reported), "1:3 2:7 ");
     ck_assert_uint_eq(fakes[0].session, 77);
 }
-END_TEST
 
-START_TEST(an_answer_is_obeyed_and_the_next_pull_says_which_was_the_last)
+TEST(an_answer_is_obeyed_and_the_next_pull_says_which_was_the_last)
 {
     const char *one[] = {fakes[0].address};
 
@@ -222,9 +221,8 @@ START_TEST(an_answer_is_obeyed_and_the_next_pull_says_which_was_the_last)
     loop_until(fakes[0].pull);
     ck_assert_str_eq(buffer_text(&obeyed), "+1 ");
 }
-END_TEST
 
-START_TEST(what_could_not_be_obeyed_is_asked_for_again)
+TEST(what_could_not_be_obeyed_is_asked_for_again)
 {
     const char *one[] = {fakes[0].address};
 
@@ -241,9 +239,8 @@ START_TEST(what_could_not_be_obeyed_is_asked_for_again)
     loop_until(fake_heard("pull 9"));
     ck_assert_str_eq(buffer_text(&obeyed), "! +1 ");
 }
-END_TEST
 
-START_TEST(news_is_reported_at_once_beside_the_waiting_pull)
+TEST(news_is_reported_at_once_beside_the_waiting_pull)
 {
     const char *one[] = {fakes[0].address};
 
@@ -256,11 +253,10 @@ START_TEST(news_is_reported_at_once_beside_the_waiting_pull)
     ck_assert_ptr_nonnull(fakes[0].pull);
     ck_assert_str_eq(buffer_text(&fakes[0].reported), "1:1 1:3 ");
 }
-END_TEST
 
 /* ---- finding the leader */
 
-START_TEST(a_follower_says_who_leads)
+TEST(a_follower_says_who_leads)
 {
     const char *one[] = {fakes[0].address};
 
@@ -269,9 +265,8 @@ START_TEST(a_follower_says_who_leads)
     loop_until(fakes[2].pull);
     ck_assert_str_eq(buffer_text(&heard), "m1 register, m3 register, m3 pull 0, ");
 }
-END_TEST
 
-START_TEST(without_a_hint_the_others_are_tried)
+TEST(without_a_hint_the_others_are_tried)
 {
     fake_lead(&fakes[1], 1);
     for (size_t i = 0; i < FAKES; i++)
@@ -280,9 +275,8 @@ START_TEST(without_a_hint_the_others_are_tried)
     loop_until(fakes[1].pull);
     ck_assert(session_is_registered(session));
 }
-END_TEST
 
-START_TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
+TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
 {
     uint64_t elected_ms;
 
@@ -299,7 +293,6 @@ START_TEST(a_dead_leader_is_replaced_soon_after_the_next_is_elected)
     ck_assert_uint_lt(loop_waited_ms(), 500);
     ck_assert_str_eq(buffer_text(&terms), "1 2 ");
 }
-END_TEST
 
 /* A manager that was stopped: the kernel accepts for it, and nobody answers. */
 static int open_stopped(char out_address[ADDRESS_TEXT])
@@ -316,7 +309,7 @@ static int open_stopped(char out_address[ADDRESS_TEXT])
     return fd;
 }
 
-START_TEST(a_stopped_leader_is_left_out_although_the_others_name_it)
+TEST(a_stopped_leader_is_left_out_although_the_others_name_it)
 {
     char stopped[ADDRESS_TEXT];
     int fd = open_stopped(stopped);
@@ -330,9 +323,8 @@ START_TEST(a_stopped_leader_is_left_out_although_the_others_name_it)
     ck_assert_uint_lt(loop_waited_ms(), 500);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_leader_that_falls_silent_is_given_up)
+TEST(a_leader_that_falls_silent_is_given_up)
 {
     uint64_t began_ms;
 
@@ -346,11 +338,10 @@ START_TEST(a_leader_that_falls_silent_is_given_up)
     ck_assert_uint_ge(clock_steady_ms() - began_ms, FAKE_HEARTBEAT_MS);
     ck_assert_uint_lt(loop_waited_ms(), FAKE_HEARTBEAT_MS + PULL_MARGIN_MS + 1000);
 }
-END_TEST
 
 /* ---- what a change of leader may not lose or let in */
 
-START_TEST(the_orders_of_an_older_term_are_refused)
+TEST(the_orders_of_an_older_term_are_refused)
 {
     fake_lead(&fakes[0], 5);
     open_all();
@@ -366,9 +357,8 @@ START_TEST(the_orders_of_an_older_term_are_refused)
     ck_assert(!fake_heard("m2 pull"));
     ck_assert_str_eq(buffer_text(&terms), "5 6 ");
 }
-END_TEST
 
-START_TEST(a_pull_answered_in_an_older_term_is_not_obeyed)
+TEST(a_pull_answered_in_an_older_term_is_not_obeyed)
 {
     const char *one[] = {fakes[0].address};
 
@@ -381,9 +371,8 @@ START_TEST(a_pull_answered_in_an_older_term_is_not_obeyed)
     loop_until(fakes[0].pull);
     ck_assert_str_eq(buffer_text(&obeyed), "");
 }
-END_TEST
 
-START_TEST(a_report_that_was_not_acknowledged_is_sent_to_the_next_leader)
+TEST(a_report_that_was_not_acknowledged_is_sent_to_the_next_leader)
 {
     fake_lead(&fakes[0], 1);
     adopt(1, STATE__TASK_STATE__TASK_PENDING);
@@ -399,9 +388,8 @@ START_TEST(a_report_that_was_not_acknowledged_is_sent_to_the_next_leader)
     ck_assert_str_eq(buffer_text(&fakes[1].reported), "1:7 ");
     ck_assert(!agent_owes_reports(agent));
 }
-END_TEST
 
-START_TEST(it_registers_again_as_the_same_session_and_asks_for_everything)
+TEST(it_registers_again_as_the_same_session_and_asks_for_everything)
 {
     const char *one[] = {fakes[0].address};
 
@@ -415,9 +403,8 @@ START_TEST(it_registers_again_as_the_same_session_and_asks_for_everything)
     loop_until(fake_heard("m1 pull 9, m1 register, m1 report 1, m1 pull 0"));
     ck_assert_uint_eq(fakes[0].session, 77);
 }
-END_TEST
 
-START_TEST(closing_in_the_middle_of_everything_leaves_nothing)
+TEST(closing_in_the_middle_of_everything_leaves_nothing)
 {
     fake_lead(&fakes[0], 1);
     adopt(1, STATE__TASK_STATE__TASK_PENDING);
@@ -429,27 +416,5 @@ START_TEST(closing_in_the_middle_of_everything_leaves_nothing)
     close_session();
     ck_assert(agent_has_reports(agent)); /* Nothing was acknowledged. */
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("manager_link");
-
-    tcase_set_timeout(tc, 30);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, it_registers_then_reports_then_pulls_everything);
-    tcase_add_test(tc, an_answer_is_obeyed_and_the_next_pull_says_which_was_the_last);
-    tcase_add_test(tc, what_could_not_be_obeyed_is_asked_for_again);
-    tcase_add_test(tc, news_is_reported_at_once_beside_the_waiting_pull);
-    tcase_add_test(tc, a_follower_says_who_leads);
-    tcase_add_test(tc, without_a_hint_the_others_are_tried);
-    tcase_add_test(tc, a_dead_leader_is_replaced_soon_after_the_next_is_elected);
-    tcase_add_test(tc, a_stopped_leader_is_left_out_although_the_others_name_it);
-    tcase_add_test(tc, a_leader_that_falls_silent_is_given_up);
-    tcase_add_test(tc, the_orders_of_an_older_term_are_refused);
-    tcase_add_test(tc, a_pull_answered_in_an_older_term_is_not_obeyed);
-    tcase_add_test(tc, a_report_that_was_not_acknowledged_is_sent_to_the_next_leader);
-    tcase_add_test(tc, it_registers_again_as_the_same_session_and_asks_for_everything);
-    tcase_add_test(tc, closing_in_the_middle_of_everything_leaves_nothing);
-    return run_cases("worker", tc);
-}
+SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);

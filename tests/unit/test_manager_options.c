@@ -130,7 +130,7 @@ static const struct {
     {"a flag unknown", {GOOD, "--members=m1=h"}, "--members"},
 };
 
-START_TEST(each_wrong_flag_is_named)
+TEST(each_wrong_flag_is_named, .rows = ROWS(cases))
 {
     const char *arguments[ARGUMENTS_MAX + 2] = {"cais manager"};
     char said[TEXT_BYTES];
@@ -139,9 +139,8 @@ START_TEST(each_wrong_flag_is_named)
     ck_assert_msg(parse_in_a_child(arguments, said) == 2, "%s: %s", cases[_i].why, said);
     ck_assert_msg(strstr(said, cases[_i].says), "%s: %s", cases[_i].why, said);
 }
-END_TEST
 
-START_TEST(good_flags_are_taken)
+TEST(good_flags_are_taken)
 {
     char *arguments[] = {"cais manager",
                          GOOD,
@@ -171,14 +170,4 @@ START_TEST(good_flags_are_taken)
     ck_assert_str_eq(options.region, "us-east-1");
     ck_assert_int_eq(options.certificate_life_s, 36 * 3600);
     manager_options_fini(&options);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("manager_options");
-
-    tcase_add_loop_test(tc, each_wrong_flag_is_named, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, good_flags_are_taken);
-    return run_cases("manager_options", tc);
 }

@@ -26,7 +26,7 @@ static bool has(const char *name)
     return access(scratch_path(name), F_OK) == 0;
 }
 
-START_TEST(what_is_left_of_an_image_goes)
+TEST(what_is_left_of_an_image_goes)
 {
     struct manager_store store = {0};
 
@@ -36,9 +36,8 @@ START_TEST(what_is_left_of_an_image_goes)
     ck_assert(!has("incoming"));
     manager_store_close(&store);
 }
-END_TEST
 
-START_TEST(nothing_is_touched_where_another_is_at_work)
+TEST(nothing_is_touched_where_another_is_at_work)
 {
     struct manager_store first = {0}, second = {0};
 
@@ -49,9 +48,8 @@ START_TEST(nothing_is_touched_where_another_is_at_work)
     manager_store_close(&second);
     manager_store_close(&first);
 }
-END_TEST
 
-START_TEST(it_is_left_at_any_time)
+TEST(it_is_left_at_any_time)
 {
     struct manager_store store = {0};
 
@@ -64,16 +62,17 @@ START_TEST(it_is_left_at_any_time)
     manager_store_close(&store);
     loop_set_up();
 }
-END_TEST
 
-int main(void)
+static void set_up(void)
 {
-    TCase *tc = tcase_create("manager_store");
-
-    tcase_add_checked_fixture(tc, scratch_make, scratch_remove);
-    tcase_add_checked_fixture(tc, loop_set_up, loop_tear_down);
-    tcase_add_test(tc, what_is_left_of_an_image_goes);
-    tcase_add_test(tc, nothing_is_touched_where_another_is_at_work);
-    tcase_add_test(tc, it_is_left_at_any_time);
-    return run_cases("manager", tc);
+    scratch_make();
+    loop_set_up();
 }
+
+static void tear_down(void)
+{
+    loop_tear_down();
+    scratch_remove();
+}
+
+SUITE(.set_up = set_up, .tear_down = tear_down);

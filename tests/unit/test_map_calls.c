@@ -151,7 +151,7 @@ static void wait_for(const struct caller *caller)
 
 /* ---- */
 
-START_TEST(a_map_that_is_too_large_keeps_no_change_from_others)
+TEST(a_map_that_is_too_large_keeps_no_change_from_others)
 {
     Network__Version version = lead_with_map_of(LIMIT_RPC_BYTES);
     struct caller newcomer, follower;
@@ -164,9 +164,8 @@ START_TEST(a_map_that_is_too_large_keeps_no_change_from_others)
     ck_assert_int_eq(newcomer.status, GRPC_RESOURCE_EXHAUSTED);
     stop_leading();
 }
-END_TEST
 
-START_TEST(a_large_answer_is_read_once_and_copied_for_a_few_at_a_time)
+TEST(a_large_answer_is_read_once_and_copied_for_a_few_at_a_time)
 {
     struct caller callers[CALLERS];
 
@@ -182,9 +181,8 @@ START_TEST(a_large_answer_is_read_once_and_copied_for_a_few_at_a_time)
     ck_assert_uint_eq(reads, 1);
     stop_leading();
 }
-END_TEST
 
-START_TEST(the_thread_has_other_turns_between_two_large_reads)
+TEST(the_thread_has_other_turns_between_two_large_reads)
 {
     struct caller first, second;
 
@@ -198,9 +196,8 @@ START_TEST(the_thread_has_other_turns_between_two_large_reads)
     ck_assert_int_eq(second.status, GRPC_OK);
     stop_leading();
 }
-END_TEST
 
-START_TEST(calls_whose_answer_is_ready_end_when_the_manager_stops)
+TEST(calls_whose_answer_is_ready_end_when_the_manager_stops)
 {
     struct caller callers[CALLERS];
 
@@ -211,7 +208,6 @@ START_TEST(calls_whose_answer_is_ready_end_when_the_manager_stops)
     stop_leading();
     ck_assert_int_eq(callers[CALLERS - 1].status, GRPC_UNAVAILABLE);
 }
-END_TEST
 
 /* ---- the pace */
 
@@ -256,7 +252,7 @@ static void let_it_look(void)
         uv_run(&loop, UV_RUN_ONCE);
 }
 
-START_TEST(workers_that_join_one_by_one_are_told_to_others_together)
+TEST(workers_that_join_one_by_one_are_told_to_others_together)
 {
     struct caller callers[CALLERS];
 
@@ -273,9 +269,8 @@ START_TEST(workers_that_join_one_by_one_are_told_to_others_together)
     ck_assert_uint_eq(reads, 1);
     stop_leading();
 }
-END_TEST
 
-START_TEST(a_worker_hears_of_itself_during_a_pause)
+TEST(a_worker_hears_of_itself_during_a_pause)
 {
     struct caller callers[CALLERS], newcomer, without_map;
     Network__Version told = pause_with(callers), with_itself = join(4);
@@ -290,9 +285,8 @@ START_TEST(a_worker_hears_of_itself_during_a_pause)
     ck_assert(!newcomer.has_ended && !callers[0].has_ended);
     stop_leading();
 }
-END_TEST
 
-START_TEST(a_change_of_rules_does_not_wait_for_a_pause)
+TEST(a_change_of_rules_does_not_wait_for_a_pause)
 {
     Network__Change change = NETWORK__CHANGE__INIT;
     struct caller callers[CALLERS];
@@ -310,11 +304,5 @@ START_TEST(a_change_of_rules_does_not_wait_for_a_pause)
     ck_assert(callers[0].has_ended);
     stop_leading();
 }
-END_TEST
 
-RUN_TESTS("map calls", workers_that_join_one_by_one_are_told_to_others_together,
-          a_worker_hears_of_itself_during_a_pause, a_change_of_rules_does_not_wait_for_a_pause,
-          a_map_that_is_too_large_keeps_no_change_from_others,
-          a_large_answer_is_read_once_and_copied_for_a_few_at_a_time,
-          the_thread_has_other_turns_between_two_large_reads,
-          calls_whose_answer_is_ready_end_when_the_manager_stops)
+SUITE(.set_up = world_open, .tear_down = world_close);

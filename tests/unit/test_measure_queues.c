@@ -92,7 +92,7 @@ static double last(const char *name, const char *statistic, int32_t period_s)
     return points.count > 0 ? points.items[0].value : NONE;
 }
 
-START_TEST(a_point_has_what_there_is_and_what_was_done)
+TEST(a_point_has_what_there_is_and_what_was_done)
 {
     look(1);
     send_each("q", "abcdefg", "");
@@ -109,9 +109,8 @@ START_TEST(a_point_has_what_there_is_and_what_was_done)
     ck_assert_double_eq(last("NumberOfMessagesDeleted", "Sum", 10), 1);
     ck_assert_double_eq(last("NumberOfEmptyReceives", "Sum", 10), 0);
 }
-END_TEST
 
-START_TEST(the_sum_of_a_minute_is_the_depth_as_in_sqs)
+TEST(the_sum_of_a_minute_is_the_depth_as_in_sqs)
 {
     look(LOOKS_A_MINUTE);
     send_each("q", "abcdefg", "");
@@ -123,9 +122,8 @@ START_TEST(the_sum_of_a_minute_is_the_depth_as_in_sqs)
     look(LOOKS_A_MINUTE);
     ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 120), 14);
 }
-END_TEST
 
-START_TEST(a_new_leader_does_not_count_again_what_was_sent_before)
+TEST(a_new_leader_does_not_count_again_what_was_sent_before)
 {
     send_each("q", "abc", "");
     look(1);
@@ -134,9 +132,8 @@ START_TEST(a_new_leader_does_not_count_again_what_was_sent_before)
     look(1);
     ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 0);
 }
-END_TEST
 
-START_TEST(counts_go_on_after_a_purge_and_begin_anew_with_another_queue)
+TEST(counts_go_on_after_a_purge_and_begin_anew_with_another_queue)
 {
     send_each("q", "abc", "");
     look(1);
@@ -150,9 +147,8 @@ START_TEST(counts_go_on_after_a_purge_and_begin_anew_with_another_queue)
     look(1);
     ck_assert_double_eq(last("NumberOfMessagesSent", "Sum", 10), 1);
 }
-END_TEST
 
-START_TEST(an_idle_queue_has_one_point_a_minute)
+TEST(an_idle_queue_has_one_point_a_minute)
 {
     look(LOOKS_A_MINUTE);
     ck_assert_uint_eq(look(2 * LOOKS_A_MINUTE), 2);
@@ -162,9 +158,8 @@ START_TEST(an_idle_queue_has_one_point_a_minute)
     ck_assert_uint_eq(look(15 * LOOKS_A_MINUTE), 15 * LOOKS_A_MINUTE);
     ck_assert_uint_eq(look(LOOKS_A_MINUTE), 1);
 }
-END_TEST
 
-START_TEST(an_alarm_with_short_periods_gets_all_its_points)
+TEST(an_alarm_with_short_periods_gets_all_its_points)
 {
     const struct operation *operation = operation_named("cloudwatch.PutMetricAlarm");
     Command__Problem *problem = NULL;
@@ -182,9 +177,8 @@ START_TEST(an_alarm_with_short_periods_gets_all_its_points)
     command_release(command, request);
     ck_assert_uint_eq(look(2 * LOOKS_A_MINUTE), 2 * LOOKS_A_MINUTE);
 }
-END_TEST
 
-START_TEST(a_message_has_the_points_of_a_thousand_queues)
+TEST(a_message_has_the_points_of_a_thousand_queues)
 {
     send_each("q", "a", "");
     for (unsigned i = 1000; i < 2000; i++) { /* Not by commands: after each, all is checked. */
@@ -198,9 +192,8 @@ START_TEST(a_message_has_the_points_of_a_thousand_queues)
     ck_assert_uint_eq(look(1), 2);
     ck_assert_double_eq(last(QUEUE_METRIC_VISIBLE, "Sum", 10), 1);
 }
-END_TEST
 
-START_TEST(the_empty_receives_of_all_managers_add_up)
+TEST(the_empty_receives_of_all_managers_add_up)
 {
     struct empty_receives receives = {0};
     struct broadcast points = {0};
@@ -214,20 +207,5 @@ START_TEST(the_empty_receives_of_all_managers_add_up)
     keep(&points);
     ck_assert_double_eq(last("NumberOfEmptyReceives", "Sum", 10), 1 + 2);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *points = tcase_create("points");
-
-    tcase_add_checked_fixture(points, set_up, tear_down);
-    tcase_add_test(points, a_point_has_what_there_is_and_what_was_done);
-    tcase_add_test(points, the_sum_of_a_minute_is_the_depth_as_in_sqs);
-    tcase_add_test(points, a_new_leader_does_not_count_again_what_was_sent_before);
-    tcase_add_test(points, counts_go_on_after_a_purge_and_begin_anew_with_another_queue);
-    tcase_add_test(points, an_idle_queue_has_one_point_a_minute);
-    tcase_add_test(points, an_alarm_with_short_periods_gets_all_its_points);
-    tcase_add_test(points, a_message_has_the_points_of_a_thousand_queues);
-    tcase_add_test(points, the_empty_receives_of_all_managers_add_up);
-    return run_cases("measure_queues", points);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -183,7 +183,7 @@ static void end_period(struct enhanced *enhanced, uint32_t at_s)
     keep(&points);
 }
 
-START_TEST(a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks)
+TEST(a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks)
 {
     struct enhanced *enhanced = enhanced_new(ENHANCED_MOST);
     struct measured *measured = measured_new();
@@ -203,9 +203,8 @@ START_TEST(a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks)
     enhanced_free(enhanced);
     end();
 }
-END_TEST
 
-START_TEST(each_task_and_container_is_one_sample)
+TEST(each_task_and_container_is_one_sample)
 {
     struct enhanced *enhanced = enhanced_new(ENHANCED_MOST);
     struct metric_set all;
@@ -228,9 +227,8 @@ START_TEST(each_task_and_container_is_one_sample)
     enhanced_free(enhanced);
     end();
 }
-END_TEST
 
-START_TEST(a_task_that_has_ended_makes_room_for_another)
+TEST(a_task_that_has_ended_makes_room_for_another)
 {
     struct enhanced *enhanced = enhanced_new(4); /* Two tasks, with a container each. */
     const char *third = METRICS_INSIGHTS "|CpuUtilized|None|" WEB TASK(3);
@@ -247,9 +245,8 @@ START_TEST(a_task_that_has_ended_makes_room_for_another)
     enhanced_free(enhanced);
     end();
 }
-END_TEST
 
-START_TEST(a_row_without_its_values_is_refused)
+TEST(a_row_without_its_values_is_refused)
 {
     Metrics__Column column = METRICS__COLUMN__INIT, *columns[] = {&column};
     Metrics__Row row = METRICS__ROW__INIT, *rows[] = {&row};
@@ -263,8 +260,5 @@ START_TEST(a_row_without_its_values_is_refused)
     ck_assert_int_eq(metrics_keep_table(metrics, &table), -EPROTO);
     end();
 }
-END_TEST
 
-RUN_TESTS("measure_tasks", a_cluster_has_its_share_of_gpus_and_no_metrics_of_single_tasks,
-          each_task_and_container_is_one_sample, a_task_that_has_ended_makes_room_for_another,
-          a_row_without_its_values_is_refused)
+SUITE(.set_up = world_open, .tear_down = world_close);

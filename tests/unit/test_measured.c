@@ -51,7 +51,7 @@ static void check_only(double count, double sum, double min, double max, bool is
 }
 
 /* Two tasks, and later three. */
-START_TEST(a_task_is_one_sample_however_often_it_was_looked_at)
+TEST(a_task_is_one_sample_however_often_it_was_looked_at)
 {
     char cluster[] = "default";
     const struct measured_name name = name_of("CPUUtilization", cluster);
@@ -64,9 +64,8 @@ START_TEST(a_task_is_one_sample_however_often_it_was_looked_at)
     memset(cluster, 'x', sizeof cluster - 1); /* The name was copied. */
     check_only(3, 48, 5, 30, false);          /* 240 in all, by 15 samples: 16 on average. */
 }
-END_TEST
 
-START_TEST(counters_add_up)
+TEST(counters_add_up)
 {
     const struct measured_name name = name_of("RequestCount", "default");
 
@@ -75,9 +74,8 @@ START_TEST(counters_add_up)
     measured_count(measured, &name, 4);
     check_only(7, 7, 1, 1, true);
 }
-END_TEST
 
-START_TEST(nothing_is_told_twice_and_requests_have_an_end)
+TEST(nothing_is_told_twice_and_requests_have_an_end)
 {
     Cloudwatch__PutMetricDataRequest **all;
     size_t requests, count = 0;
@@ -111,15 +109,5 @@ START_TEST(nothing_is_told_twice_and_requests_have_an_end)
     ck_assert_uint_eq(requests, 0);
     free(all);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("measured");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_test(tc, a_task_is_one_sample_however_often_it_was_looked_at);
-    tcase_add_test(tc, counters_add_up);
-    tcase_add_test(tc, nothing_is_told_twice_and_requests_have_an_end);
-    return run_cases("measured", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

@@ -16,7 +16,7 @@ static void tear_down(void)
     group_traffic_free(traffic);
 }
 
-START_TEST(times_are_exact_to_a_hundredth_and_few)
+TEST(times_are_exact_to_a_hundredth_and_few)
 {
     scope(measurements_free) Balancer__Measurements *all = measurements_new();
 
@@ -33,7 +33,6 @@ START_TEST(times_are_exact_to_a_hundredth_and_few)
     for (size_t i = 1; i < all->groups[0]->n_times_ms; i++)
         ck_assert_uint_lt(all->groups[0]->times_ms[i - 1], all->groups[0]->times_ms[i]);
 }
-END_TEST
 
 /* A node has three connections open, has taken two, and has seen one answer of 40 ms and one 502.
  */
@@ -51,7 +50,7 @@ static void tell(const char *node, uint64_t now_ms)
     group_traffic_put(traffic, &request, now_ms);
 }
 
-START_TEST(what_has_happened_is_taken_once_and_what_is_open_counts_while_its_node_speaks)
+TEST(what_has_happened_is_taken_once_and_what_is_open_counts_while_its_node_speaks)
 {
     scope(measurements_free) Balancer__Measurements *first = NULL, *second = NULL;
 
@@ -71,9 +70,8 @@ START_TEST(what_has_happened_is_taken_once_and_what_is_open_counts_while_its_nod
     ck_assert_uint_eq(second->listeners[0]->new_connections, 0);
     ck_assert_uint_eq(second->listeners[0]->open_connections, 3);
 }
-END_TEST
 
-START_TEST(a_node_cannot_fill_the_leader)
+TEST(a_node_cannot_fill_the_leader)
 {
     scope(measurements_free) Balancer__Measurements *told = measurements_new();
     scope(measurements_free) Balancer__Measurements *all = measurements_new();
@@ -87,16 +85,5 @@ START_TEST(a_node_cannot_fill_the_leader)
     ck_assert_uint_eq(all->n_groups, MEASUREMENTS_MOST);
     ck_assert_uint_eq(all->groups[0]->n_times_ms, 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *cases = tcase_create("measurements");
-
-    tcase_add_checked_fixture(cases, set_up, tear_down);
-    tcase_add_test(cases, times_are_exact_to_a_hundredth_and_few);
-    tcase_add_test(cases,
-                   what_has_happened_is_taken_once_and_what_is_open_counts_while_its_node_speaks);
-    tcase_add_test(cases, a_node_cannot_fill_the_leader);
-    return run_cases("measurements", cases);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -8,7 +8,7 @@
 
 #define KEY "0123456789abcdef0123456789abcdef"
 
-START_TEST(a_record_reads_back_as_it_was_written)
+TEST(a_record_reads_back_as_it_was_written)
 {
     static const char *const records[] = {
         ("m1 us-east-1a 127.1.0.1 4512 4511 4510 " KEY),
@@ -29,9 +29,8 @@ START_TEST(a_record_reads_back_as_it_was_written)
         ck_assert_int_eq(member.role, MEMBER_VOTER);
     }
 }
-END_TEST
 
-START_TEST(the_fields_are_what_they_say)
+TEST(the_fields_are_what_they_say)
 {
     struct member member = {0};
 
@@ -49,7 +48,6 @@ START_TEST(the_fields_are_what_they_say)
     ck_assert_int_eq(member_parse("m1 zone-a 10.0.0.1 1 2 3 - held", &member), 0);
     ck_assert(member.held);
 }
-END_TEST
 
 static const struct {
     const char *why, *text;
@@ -84,7 +82,7 @@ static const struct {
     {"held without a key", "m1 z h 1 2 3 held"},
 };
 
-START_TEST(what_is_not_exactly_a_record_is_refused)
+TEST(what_is_not_exactly_a_record_is_refused, .rows = ROWS(refused))
 {
     struct member member = {.id = 9, .name = "kept"};
 
@@ -92,7 +90,6 @@ START_TEST(what_is_not_exactly_a_record_is_refused)
                   refused[_i].why);
     ck_assert_str_eq(member.name, "kept");
 }
-END_TEST
 
 static void fill(char *out, size_t len)
 {
@@ -100,7 +97,7 @@ static void fill(char *out, size_t len)
     out[len] = '\0';
 }
 
-START_TEST(fields_have_limits)
+TEST(fields_have_limits)
 {
     struct member member = {
         .peer_port = 65535, .rpc_port = 65535, .api_port = 65535, .key = KEY, .held = true};
@@ -117,9 +114,8 @@ START_TEST(fields_have_limits)
     snprintf(longer, sizeof longer, "m z x%s 1 2 3 -", member.host);
     ck_assert_int_eq(member_parse(longer, &back), MEMBER_MALFORMED);
 }
-END_TEST
 
-START_TEST(whatever_parses_is_written_the_same) /* Any bytes near a record. */
+TEST(whatever_parses_is_written_the_same) /* Any bytes near a record. */
 {
     static const char alphabet[] = "m1 z-h.:0123456789abcdef  -\x01\xff";
     struct rng rng;
@@ -139,9 +135,8 @@ START_TEST(whatever_parses_is_written_the_same) /* Any bytes near a record. */
     }
     ck_assert_uint_gt(parsed, 1000);
 }
-END_TEST
 
-START_TEST(an_address_is_what_can_be_dialled)
+TEST(an_address_is_what_can_be_dialled)
 {
     char out[MEMBER_ADDRESS];
     struct member member = {.host = "127.1.0.1"};
@@ -150,39 +145,20 @@ START_TEST(an_address_is_what_can_be_dialled)
     strcpy(member.host, "fd00::1");
     ck_assert_str_eq(member_address(&member, 65535, out), "[fd00::1]:65535");
 }
-END_TEST
 
-START_TEST(ids_have_63_bits_and_are_not_zero)
+TEST(ids_have_63_bits_and_are_not_zero)
 {
     ck_assert(!member_id_is_valid(0));
     ck_assert(member_id_is_valid(1));
     ck_assert(member_id_is_valid(INT64_MAX));
     ck_assert(!member_id_is_valid((uint64_t)INT64_MAX + 1));
 }
-END_TEST
 
-START_TEST(a_member_is_found_by_its_id)
+TEST(a_member_is_found_by_its_id)
 {
     static const struct member members[] = {{.id = 5}, {.id = INT64_MAX}};
 
     ck_assert_ptr_eq(member_find(members, 2, INT64_MAX), &members[1]);
     ck_assert_ptr_null(member_find(members, 2, 6));
     ck_assert_ptr_null(member_find(NULL, 0, 5));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("member");
-
-    tcase_add_test(tc, a_record_reads_back_as_it_was_written);
-    tcase_add_test(tc, the_fields_are_what_they_say);
-    tcase_add_loop_test(tc, what_is_not_exactly_a_record_is_refused, 0,
-                        (int)(sizeof refused / sizeof *refused));
-    tcase_add_test(tc, fields_have_limits);
-    tcase_add_test(tc, whatever_parses_is_written_the_same);
-    tcase_add_test(tc, an_address_is_what_can_be_dialled);
-    tcase_add_test(tc, ids_have_63_bits_and_are_not_zero);
-    tcase_add_test(tc, a_member_is_found_by_its_id);
-    return run_cases("member", tc);
 }

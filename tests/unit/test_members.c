@@ -377,7 +377,7 @@ static void check_member(const struct part_of *member)
     effect->used = true;
 }
 
-START_TEST(each_member_is_honoured_or_refused_by_name)
+TEST(each_member_is_honoured_or_refused_by_name)
 {
     effects_read();
     each_member(check_member);
@@ -387,7 +387,6 @@ START_TEST(each_member_is_honoured_or_refused_by_name)
                                  effects[i].operation, effects[i].member);
     ck_assert_msg(complaints.len == 0, "%s", buffer_text(&complaints));
 }
-END_TEST
 
 static bool file_has(const char *name, const char *piece)
 {
@@ -400,23 +399,23 @@ static bool file_has(const char *name, const char *piece)
     return false;
 }
 
-START_TEST(the_tests_that_see_effects_are_there)
+TEST(the_tests_that_see_effects_are_there)
 {
     effects_read();
     for (size_t i = 0; i < effect_count; i++) {
         const struct effect *row = &effects[i];
-        char piece[LINE_CHARS + 20];
+        char piece[LINE_CHARS + 20], with_options[LINE_CHARS + 20];
 
         if (strcmp(row->file, "none") == 0)
             continue;
-        snprintf(piece, sizeof piece, strstr(row->file, ".py") ? "def %s(" : "START_TEST(%s)",
-                 row->test);
-        ck_assert_msg(file_has(row->file, piece), "%s has no %s", row->file, row->test);
+        snprintf(piece, sizeof piece, strstr(row->file, ".py") ? "def %s(" : "TEST(%s)", row->test);
+        snprintf(with_options, sizeof with_options, "TEST(%s,", row->test);
+        ck_assert_msg(file_has(row->file, piece) || file_has(row->file, with_options),
+                      "%s has no %s", row->file, row->test);
     }
 }
-END_TEST
 
-START_TEST(each_operation_is_listed)
+TEST(each_operation_is_listed)
 {
     for (size_t i = 0; i < operation_count(); i++) {
         const struct operation *operation = operation_at(i);
@@ -427,15 +426,4 @@ START_TEST(each_operation_is_listed)
             ck_assert_msg(file_has("members/members.txt", line), "%s: run tests/members/renew",
                           operation->name);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("members");
-
-    tcase_add_test(tc, each_member_is_honoured_or_refused_by_name);
-    tcase_add_test(tc, the_tests_that_see_effects_are_there);
-    tcase_add_test(tc, each_operation_is_listed);
-    return run_cases("members", tc);
 }

@@ -45,7 +45,7 @@ static bool finds(struct bytes about)
     return memo_find(memo, about, (struct bytes){sealed.base, sealed.len}, &found);
 }
 
-START_TEST(a_value_is_found_in_its_place)
+TEST(a_value_is_found_in_its_place)
 {
     put((struct bytes){"one", 3}, (struct bytes){"text", 4});
     ck_assert(finds((struct bytes){"one", 3}));
@@ -55,9 +55,8 @@ START_TEST(a_value_is_found_in_its_place)
     sealed.base[sealed.len - 1] ^= 1; /* The tag. */
     ck_assert(!finds((struct bytes){"one", 3}));
 }
-END_TEST
 
-START_TEST(another_takes_its_place)
+TEST(another_takes_its_place)
 {
     scope(buffer_fini) struct buffer first = {0};
 
@@ -69,24 +68,13 @@ START_TEST(another_takes_its_place)
     ck_assert(
         !memo_find(memo, (struct bytes){"one", 3}, (struct bytes){first.base, first.len}, &found));
 }
-END_TEST
 
-START_TEST(what_is_long_is_not_kept)
+TEST(what_is_long_is_not_kept)
 {
     static const char text[LONG];
 
     put((struct bytes){"one", 3}, (struct bytes){text, sizeof text});
     ck_assert(!finds((struct bytes){"one", 3}));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("memo");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_value_is_found_in_its_place);
-    tcase_add_test(tc, another_takes_its_place);
-    tcase_add_test(tc, what_is_long_is_not_kept);
-    return run_cases("memo", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

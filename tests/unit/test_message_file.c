@@ -30,7 +30,7 @@ static void ck_assert_holds(const char *id)
     report_free((Command__TaskReport *)message);
 }
 
-START_TEST(a_full_disk_keeps_nothing_from_being_replaced)
+TEST(a_full_disk_keeps_nothing_from_being_replaced)
 {
     ck_assert_int_eq(update("one"), 0);
     fill_disk("/tmp");
@@ -39,9 +39,8 @@ START_TEST(a_full_disk_keeps_nothing_from_being_replaced)
         ck_assert_holds(i % 2 ? "odd" : "even");
     }
 }
-END_TEST
 
-START_TEST(what_somebody_reads_is_not_written_over)
+TEST(what_somebody_reads_is_not_written_over)
 {
     char before[256], after[256];
     ssize_t len;
@@ -63,16 +62,5 @@ START_TEST(what_somebody_reads_is_not_written_over)
     ck_assert_int_eq(update("three"), 0);
     ck_assert_holds("three");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("message_file");
-
-    if (geteuid() != 0)
-        return 77; /* Mounting takes root. */
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, a_full_disk_keeps_nothing_from_being_replaced);
-    tcase_add_test(tc, what_somebody_reads_is_not_written_over);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .skip = unit_needs_root);

@@ -209,7 +209,7 @@ static const struct {
      400, "does not contain 'ProtectionEnabled'"},
 };
 
-START_TEST(a_task_and_nobody_else_is_answered)
+TEST(a_task_and_nobody_else_is_answered, .rows = ROWS(cases))
 {
     int status = ask(cases[_i].method, cases[_i].path, cases[_i].headers, cases[_i].body);
 
@@ -217,9 +217,8 @@ START_TEST(a_task_and_nobody_else_is_answered)
     ck_assert_msg(strstr(buffer_text(&answer), cases[_i].says), "%s: %s", cases[_i].why,
                   buffer_text(&answer));
 }
-END_TEST
 
-START_TEST(tasks_of_fargate_s_workers_know_that)
+TEST(tasks_of_fargate_s_workers_know_that)
 {
     Worker__RegisterRequest identity = WORKER__REGISTER_REQUEST__INIT;
 
@@ -228,9 +227,8 @@ START_TEST(tasks_of_fargate_s_workers_know_that)
     ck_assert_int_eq(ask("GET", "/v4/" ASKER "/task", "", ""), 200);
     ck_assert_ptr_nonnull(strstr(buffer_text(&answer), "\"LaunchType\":\"FARGATE\""));
 }
-END_TEST
 
-START_TEST(so_many_are_answered_at_once)
+TEST(so_many_are_answered_at_once)
 {
     int refused = 0, clients[MORE];
 
@@ -245,9 +243,8 @@ START_TEST(so_many_are_answered_at_once)
     ck_assert_int_gt(refused, 0);
     ck_assert_int_le(refused, METADATA_BURST);
 }
-END_TEST
 
-START_TEST(the_next_agent_listens_at_the_same_address)
+TEST(the_next_agent_listens_at_the_same_address)
 {
     scope(buffer_fini) struct buffer url = {0};
 
@@ -258,16 +255,5 @@ START_TEST(the_next_agent_listens_at_the_same_address)
     ck_assert_str_eq(metadata_urls(metadata)->metadata, buffer_text(&url));
     ck_assert_int_eq(ask("GET", "/v4/" ASKER, "", ""), 200);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("metadata");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_task_and_nobody_else_is_answered, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, tasks_of_fargate_s_workers_know_that);
-    tcase_add_test(tc, so_many_are_answered_at_once);
-    tcase_add_test(tc, the_next_agent_listens_at_the_same_address);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -106,7 +106,7 @@ static bool has_other_ails(void)
     return !check_disk_free("/tmp", &free_mib) || free_mib < CHECK_DISK_MIB;
 }
 
-START_TEST(how_far_two_clocks_are_apart_is_told_as_far_as_the_wait_allows)
+TEST(how_far_two_clocks_are_apart_is_told_as_far_as_the_wait_allows)
 {
     static const struct {
         const char *why;
@@ -129,9 +129,8 @@ START_TEST(how_far_two_clocks_are_apart_is_told_as_far_as_the_wait_allows)
                           cases[i].ahead_ms,
                       "%s", cases[i].why);
 }
-END_TEST
 
-START_TEST(who_has_another_time_than_the_leader_is_impaired_until_it_is_right)
+TEST(who_has_another_time_than_the_leader_is_impaired_until_it_is_right)
 {
     unsigned before;
 
@@ -148,18 +147,10 @@ START_TEST(who_has_another_time_than_the_leader_is_impaired_until_it_is_right)
     leader_ahead_ms = 1000;
     loop_until(*impairment == '\0');
 }
-END_TEST
 
-int main(void)
+static const char *why_skipped(void)
 {
-    TCase *tc = tcase_create("meter");
-
-    if (has_other_ails()) {
-        puts("skipped: less than 2 GiB are free below /tmp");
-        return 77;
-    }
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, how_far_two_clocks_are_apart_is_told_as_far_as_the_wait_allows);
-    tcase_add_test(tc, who_has_another_time_than_the_leader_is_impaired_until_it_is_right);
-    return run_cases("meter", tc);
+    return has_other_ails() ? "less than 2 GiB are free below /tmp" : NULL;
 }
+
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = why_skipped);

@@ -82,7 +82,7 @@ static const struct {
     {"the widest numbers", wide, 500},
 };
 
-START_TEST(what_is_packed_comes_back_and_is_short)
+TEST(what_is_packed_comes_back_and_is_short, .rows = ROWS(series))
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
     struct rng rng = {{1}};
@@ -93,9 +93,8 @@ START_TEST(what_is_packed_comes_back_and_is_short)
     len = check_packed(&sets);
     ck_assert_msg(len * 100 <= series[_i].bytes_most * DAY, "%s: %zu bytes", series[_i].what, len);
 }
-END_TEST
 
-START_TEST(sets_of_several_samples_and_gaps_come_back)
+TEST(sets_of_several_samples_and_gaps_come_back)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
     struct rng rng = {{1}};
@@ -108,10 +107,9 @@ START_TEST(sets_of_several_samples_and_gaps_come_back)
     ck_assert_uint_le(sets.count, 100000 / 60 + 1);
     check_packed(&sets);
 }
-END_TEST
 
 /* Bytes that were changed are refused, or are other numbers: they do no harm. */
-START_TEST(damaged_bytes_do_no_harm)
+TEST(damaged_bytes_do_no_harm)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
     scope(buffer_fini) struct buffer packed = {0};
@@ -133,11 +131,10 @@ START_TEST(damaged_bytes_do_no_harm)
         packed.base[at] = before;
     }
 }
-END_TEST
 
 /* ---- what sets say */
 
-START_TEST(sets_of_one_period_add_up)
+TEST(sets_of_one_period_add_up)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
     double value;
@@ -156,9 +153,8 @@ START_TEST(sets_of_one_period_add_up)
     ck_assert(metric_set_percentile(&sets.items[0], 100, &value) && value == 100);
     ck_assert(metric_set_percentile(&sets.items[0], 0, &value) && value == 1);
 }
-END_TEST
 
-START_TEST(a_set_that_was_made_elsewhere_has_no_percentiles)
+TEST(a_set_that_was_made_elsewhere_has_no_percentiles)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
     double value;
@@ -171,9 +167,8 @@ START_TEST(a_set_that_was_made_elsewhere_has_no_percentiles)
     metric_sets_add_value(&sets, 60, -2, 1);
     ck_assert(!metric_set_percentile(&sets.items[1], 50, &value));
 }
-END_TEST
 
-START_TEST(periods_begin_where_they_are_counted_from)
+TEST(periods_begin_where_they_are_counted_from)
 {
     scope(metric_sets_fini) struct metric_sets sets = {0};
 
@@ -186,10 +181,9 @@ START_TEST(periods_begin_where_they_are_counted_from)
     metric_sets_cut(&sets, 6120, 6420);
     ck_assert_uint_eq(sets.count, 1);
 }
-END_TEST
 
 /* One manager was away in the second minute, the other for a part of the third. */
-START_TEST(of_two_managers_the_one_with_more_samples_is_right)
+TEST(of_two_managers_the_one_with_more_samples_is_right)
 {
     scope(metric_sets_fini) struct metric_sets one = {0}, other = {0};
 
@@ -203,20 +197,4 @@ START_TEST(of_two_managers_the_one_with_more_samples_is_right)
     ck_assert(one.items[0].count == 2 && one.items[1].count == 1 && one.items[2].count == 4);
     metric_sets_merge(&other, &one);
     check_same(&one, &other);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("metric_columns");
-
-    tcase_add_loop_test(tc, what_is_packed_comes_back_and_is_short, 0,
-                        sizeof series / sizeof *series);
-    tcase_add_test(tc, sets_of_several_samples_and_gaps_come_back);
-    tcase_add_test(tc, damaged_bytes_do_no_harm);
-    tcase_add_test(tc, sets_of_one_period_add_up);
-    tcase_add_test(tc, a_set_that_was_made_elsewhere_has_no_percentiles);
-    tcase_add_test(tc, periods_begin_where_they_are_counted_from);
-    tcase_add_test(tc, of_two_managers_the_one_with_more_samples_is_right);
-    return run_cases("metric_columns", tc);
 }

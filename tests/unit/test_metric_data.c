@@ -74,7 +74,7 @@ static Cloudwatch__GetMetricDataResponse *ask(void)
 }
 
 /* In both directions: each point once, and all in order. */
-START_TEST(pages_follow_each_other)
+TEST(pages_follow_each_other, .rows = 2)
 {
     bool is_ascending = _i == 1;
     int64_t last_ms = is_ascending ? 0 : INT64_MAX;
@@ -105,9 +105,8 @@ START_TEST(pages_follow_each_other)
     ck_assert_uint_le(count, POINTS + 1); /* The start is rounded down. */
     ck_assert_uint_eq(pages, (POINTS + MOST - 1) / MOST);
 }
-END_TEST
 
-START_TEST(no_manager_is_no_answer)
+TEST(no_manager_is_no_answer)
 {
     struct manager_part parts[] = {{"x", NULL}};
     struct render render = {.request = &request, .parts = parts, .part_count = 1};
@@ -116,14 +115,5 @@ START_TEST(no_manager_is_no_answer)
     ck_assert_int_eq((int)render.problem->code, COMMAND__ERROR_CODE__ERROR_SERVER);
     problem_free(render.problem);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("metric_data");
-
-    tcase_add_checked_fixture(tc, begin, NULL);
-    tcase_add_loop_test(tc, pages_follow_each_other, 0, 2);
-    tcase_add_test(tc, no_manager_is_no_answer);
-    return run_cases("metric_data", tc);
-}
+SUITE(.set_up = begin);

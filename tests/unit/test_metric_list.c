@@ -64,7 +64,7 @@ static size_t count_of(const Cloudwatch__ListMetricsRequest *request)
     return count;
 }
 
-START_TEST(what_fits_is_listed_once)
+TEST(what_fits_is_listed_once)
 {
     Cloudwatch__ListMetricsRequest request = CLOUDWATCH__LIST_METRICS_REQUEST__INIT;
     Cloudwatch__DimensionFilter filter = CLOUDWATCH__DIMENSION_FILTER__INIT, *filters = &filter;
@@ -87,7 +87,6 @@ START_TEST(what_fits_is_listed_once)
     filter.name = "zone";
     ck_assert_uint_eq(count_of(&request), 0);
 }
-END_TEST
 
 /* One manager lacks what the other has: each third of either. */
 static Page *page_of(unsigned lacks, const char *token)
@@ -107,7 +106,7 @@ static Page *page_of(unsigned lacks, const char *token)
     return page;
 }
 
-START_TEST(pages_of_several_managers_have_each_metric_once)
+TEST(pages_of_several_managers_have_each_metric_once)
 {
     bool seen[MANY] = {false};
     char *token = NULL;
@@ -133,7 +132,6 @@ START_TEST(pages_of_several_managers_have_each_metric_once)
     } while (token);
     ck_assert_uint_eq(count, MANY);
 }
-END_TEST
 
 /* ---- requests */
 
@@ -158,7 +156,7 @@ static const struct {
      COMMAND__ERROR_CODE__ERROR_NONE},
 };
 
-START_TEST(malformed_samples_are_refused)
+TEST(malformed_samples_are_refused, .rows = ROWS(refused))
 {
     scope(text_free) char *text =
         mem_format("{\"Namespace\":\"a\",\"MetricData\":[{\"MetricName\":\"m\"%s%s}]}",
@@ -173,15 +171,4 @@ START_TEST(malformed_samples_are_refused)
     ck_assert_int_eq(problem ? (int)problem->code : 0, (int)refused[_i].code);
     problem_free(problem);
     message_free(request);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("metric_list");
-
-    tcase_add_test(tc, what_fits_is_listed_once);
-    tcase_add_test(tc, pages_of_several_managers_have_each_metric_once);
-    tcase_add_loop_test(tc, malformed_samples_are_refused, 0, sizeof refused / sizeof *refused);
-    return run_cases("metric_list", tc);
 }

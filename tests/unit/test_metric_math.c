@@ -113,7 +113,7 @@ static const struct {
     {"FIRST([m2, m1])", "10 0 30 -40"},
 };
 
-START_TEST(expressions_come_to_what_cloudwatch_says)
+TEST(expressions_come_to_what_cloudwatch_says, .rows = ROWS(good))
 {
     struct math_value values[QUERIES] = {0};
     struct check check = {0};
@@ -132,7 +132,6 @@ START_TEST(expressions_come_to_what_cloudwatch_says)
     for (size_t i = 0; i < QUERIES; i++)
         math_value_fini(&values[i]);
 }
-END_TEST
 
 static const struct {
     const char *expression, *why;
@@ -154,7 +153,7 @@ static const struct {
     {"METRICS(m1)", "a text in quotes is missing"},
 };
 
-START_TEST(others_are_refused_with_a_reason)
+TEST(others_are_refused_with_a_reason, .rows = ROWS(bad))
 {
     struct check check = {0};
 
@@ -164,10 +163,9 @@ START_TEST(others_are_refused_with_a_reason)
                   bad[_i].expression, check.problem ? check.problem->text : "taken");
     problem_free(check.problem);
 }
-END_TEST
 
 /* Neither takes all of the stack, or of the memory. */
-START_TEST(deep_and_greedy_expressions_are_refused)
+TEST(deep_and_greedy_expressions_are_refused)
 {
     scope(text_free) char *deep = mem_zeroed(1, 2001);
     struct math_value values[QUERIES] = {0};
@@ -188,9 +186,8 @@ START_TEST(deep_and_greedy_expressions_are_refused)
     for (size_t i = 0; i < QUERIES; i++)
         math_value_fini(&values[i]);
 }
-END_TEST
 
-START_TEST(periods_are_counted_from_the_start)
+TEST(periods_are_counted_from_the_start)
 {
     const uint64_t now_ms = 2000000000000, minute_ms = 60000, day_ms = 1440 * minute_ms;
     const uint64_t from_ms = now_ms - now_ms % (60 * minute_ms) + 7 * minute_ms + 1;
@@ -205,17 +202,5 @@ START_TEST(periods_are_counted_from_the_start)
     ck_assert_uint_eq(range.from_s, from_ms / 1000 + 10);
     ck_assert_uint_eq(range.to_s, range.from_s + 60);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("metric_math");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_loop_test(tc, expressions_come_to_what_cloudwatch_says, 0,
-                        sizeof good / sizeof *good);
-    tcase_add_loop_test(tc, others_are_refused_with_a_reason, 0, sizeof bad / sizeof *bad);
-    tcase_add_test(tc, deep_and_greedy_expressions_are_refused);
-    tcase_add_test(tc, periods_are_counted_from_the_start);
-    return run_cases("metric_math", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

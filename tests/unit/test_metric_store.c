@@ -122,7 +122,7 @@ static unsigned files_like(const char *end)
 
 /* ---- */
 
-START_TEST(a_day_is_there_in_every_step)
+TEST(a_day_is_there_in_every_step)
 {
     uint32_t now_s = fill(BEGIN_S, 1440);
     size_t periods;
@@ -142,9 +142,8 @@ START_TEST(a_day_is_there_in_every_step)
     ck_assert_uint_eq(damaged_count, 0);
     ck_assert_uint_le(files_like(".sets"), 3 * (1 + 15)); /* They were merged. */
 }
-END_TEST
 
-START_TEST(what_was_tended_outlives_a_crash)
+TEST(what_was_tended_outlives_a_crash)
 {
     uint32_t now_s = fill(BEGIN_S, 90);
     struct metric_store *crashed = store;
@@ -158,10 +157,9 @@ START_TEST(what_was_tended_outlives_a_crash)
     metric_store_close(store);
     store = crashed;
 }
-END_TEST
 
 /* A crash in the middle of a flush: of its parts one is there, and the journal, too. */
-START_TEST(what_the_disk_did_not_take_is_written_later)
+TEST(what_the_disk_did_not_take_is_written_later)
 {
     struct rlimit files, none;
 
@@ -179,9 +177,8 @@ START_TEST(what_the_disk_did_not_take_is_written_later)
     ck_assert_double_eq(count_of("a", BEGIN_S, BEGIN_S + HOUR_S, MINUTE_S, BEGIN_S + HOUR_S, NULL),
                         2);
 }
-END_TEST
 
-START_TEST(a_flush_that_was_cut_short_is_ended)
+TEST(a_flush_that_was_cut_short_is_ended)
 {
     scope(text_free) char *journal = mem_format("%s/00000001.journal", scratch);
     scope(text_free) char *kept = mem_format("%s/kept", scratch);
@@ -203,7 +200,6 @@ START_TEST(a_flush_that_was_cut_short_is_ended)
         ck_assert_double_eq(count_of("a", BEGIN_S, now_s, step_s, now_s, NULL), 60);
     ck_assert_uint_eq(damaged_count, 0);
 }
-END_TEST
 
 static bool is_in_files(const char *text)
 {
@@ -226,7 +222,7 @@ static bool is_in_files(const char *text)
 }
 
 /* On, and off again: what was written before is read all the while. */
-START_TEST(files_may_be_enciphered)
+TEST(files_may_be_enciphered)
 {
     static const uint8_t key[SEAL_KEY_BYTES] = {1, 2, 3};
     const char name[] = "a metric that nobody may read";
@@ -250,9 +246,8 @@ START_TEST(files_may_be_enciphered)
     open_store(); /* Without the key some of it cannot be had, and there is no harm. */
     ck_assert_double_le(count_of("a", BEGIN_S, now_s, 60, now_s, NULL), 210);
 }
-END_TEST
 
-START_TEST(samples_of_seconds_are_kept_for_three_hours)
+TEST(samples_of_seconds_are_kept_for_three_hours)
 {
     size_t periods;
 
@@ -269,9 +264,8 @@ START_TEST(samples_of_seconds_are_kept_for_three_hours)
     ck_assert_double_eq(count_of("a", BEGIN_S, BEGIN_S + DAY_S, 60, BEGIN_S + 4 * HOUR_S, NULL),
                         720);
 }
-END_TEST
 
-START_TEST(older_samples_are_there_in_longer_periods_alone)
+TEST(older_samples_are_there_in_longer_periods_alone)
 {
     uint32_t now_s = fill(BEGIN_S, 120), later_s = now_s + 20 * DAY_S;
 
@@ -283,9 +277,8 @@ START_TEST(older_samples_are_there_in_longer_periods_alone)
     ck_assert_double_eq(count_of("a", BEGIN_S, now_s, 300, later_s, NULL), 0);
     ck_assert_double_eq(count_of("a", BEGIN_S, now_s, HOUR_S, later_s, NULL), 120);
 }
-END_TEST
 
-START_TEST(files_have_a_greatest_size)
+TEST(files_have_a_greatest_size)
 {
     struct metric_store_size size;
     struct rng rng = {{1}};
@@ -304,9 +297,8 @@ START_TEST(files_have_a_greatest_size)
     ck_assert_uint_ge(size.bytes, config.most_bytes / 4);
     ck_assert_double_eq(count_of("a", at_s - HOUR_S, at_s, 60, at_s, NULL), 60);
 }
-END_TEST
 
-START_TEST(there_are_so_many_series_and_no_more)
+TEST(there_are_so_many_series_and_no_more)
 {
     const struct metric_set set = {.at_s = BEGIN_S, .count = 1};
     struct metric_store_size size;
@@ -322,7 +314,6 @@ START_TEST(there_are_so_many_series_and_no_more)
     ck_assert_uint_eq(size.series, 1000);
     ck_assert_uint_eq(size.dropped, 1);
 }
-END_TEST
 
 /* Change some bytes of a file. */
 static void damage(const char *file, struct rng *rng)
@@ -353,7 +344,7 @@ static void damage_one(struct rng *rng)
     free(files);
 }
 
-START_TEST(damaged_files_are_passed_over)
+TEST(damaged_files_are_passed_over)
 {
     struct rng rng;
     uint32_t now_s = BEGIN_S;
@@ -371,7 +362,6 @@ START_TEST(damaged_files_are_passed_over)
     now_s = fill(now_s, 60);
     ck_assert_double_eq(count_of("a", now_s - HOUR_S, now_s, 60, now_s, NULL), 60);
 }
-END_TEST
 
 static void add_task(unsigned number, uint32_t at_s)
 {
@@ -381,7 +371,7 @@ static void add_task(unsigned number, uint32_t at_s)
 }
 
 /* A new one each minute, for ten hours. */
-START_TEST(series_that_come_and_go_make_room_for_new_ones)
+TEST(series_that_come_and_go_make_room_for_new_ones)
 {
     uint32_t at_s = BEGIN_S;
     struct metric_store_size size;
@@ -397,9 +387,8 @@ START_TEST(series_that_come_and_go_make_room_for_new_ones)
     ck_assert_double_eq(count_of("task 0", BEGIN_S, at_s, 60, at_s, NULL), 0);
     ck_assert_double_eq(count_of("task 530", BEGIN_S, at_s, 60, at_s, NULL), 1);
 }
-END_TEST
 
-START_TEST(series_that_come_and_go_crowd_out_no_others)
+TEST(series_that_come_and_go_crowd_out_no_others)
 {
     const struct metric_set set = {.at_s = BEGIN_S, .count = 1};
 
@@ -412,10 +401,9 @@ START_TEST(series_that_come_and_go_crowd_out_no_others)
         add(name, BEGIN_S, 1, false);
     }
 }
-END_TEST
 
 /* The file of names has it under its old id, and the journal under a new one. */
-START_TEST(a_series_that_was_forgotten_may_come_again)
+TEST(a_series_that_was_forgotten_may_come_again)
 {
     uint32_t now_s = BEGIN_S + 16 * DAY_S;
 
@@ -430,10 +418,9 @@ START_TEST(a_series_that_was_forgotten_may_come_again)
     ck_assert_double_eq(count_of("task 1", BEGIN_S, now_s + HOUR_S, HOUR_S, now_s, NULL), 1);
     ck_assert_double_eq(count_of("a", now_s, now_s + 60, 60, now_s, NULL), 1);
 }
-END_TEST
 
 /* Six samples a minute of two decimals, of which a few bits vary. */
-START_TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
+TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
 {
     struct metric_store_size size;
     uint32_t at_s = BEGIN_S;
@@ -448,26 +435,5 @@ START_TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
     metric_store_size(store, &size);
     ck_assert_uint_lt(size.bytes, 2 * (DAY_S / 10));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("metric_store");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_test(tc, a_day_is_there_in_every_step);
-    tcase_add_test(tc, what_was_tended_outlives_a_crash);
-    tcase_add_test(tc, what_the_disk_did_not_take_is_written_later);
-    tcase_add_test(tc, a_flush_that_was_cut_short_is_ended);
-    tcase_add_test(tc, files_may_be_enciphered);
-    tcase_add_test(tc, samples_of_seconds_are_kept_for_three_hours);
-    tcase_add_test(tc, older_samples_are_there_in_longer_periods_alone);
-    tcase_add_test(tc, files_have_a_greatest_size);
-    tcase_add_test(tc, there_are_so_many_series_and_no_more);
-    tcase_add_test(tc, damaged_files_are_passed_over);
-    tcase_add_test(tc, series_that_come_and_go_make_room_for_new_ones);
-    tcase_add_test(tc, series_that_come_and_go_crowd_out_no_others);
-    tcase_add_test(tc, a_series_that_was_forgotten_may_come_again);
-    tcase_add_test(tc, a_day_of_a_task_takes_less_than_two_bytes_a_sample);
-    return run_cases("metric_store", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

@@ -77,7 +77,7 @@ static size_t ask(uint32_t slice)
     return filled;
 }
 
-START_TEST(each_minute_is_there_once)
+TEST(each_minute_is_there_once)
 {
     const struct metric_range range = {BEGIN_S, BEGIN_S + 60 * MINUTES, 60, BEGIN_S + 3600};
 
@@ -106,7 +106,6 @@ START_TEST(each_minute_is_there_once)
         }
     }
 }
-END_TEST
 
 static void add_values(struct metrics *metrics, const char *key, unsigned count, bool is_fine)
 {
@@ -121,7 +120,7 @@ static void add_values(struct metrics *metrics, const char *key, unsigned count,
 }
 
 /* The first run has samples of seconds. */
-START_TEST(a_minute_that_it_has_in_part_becomes_whole)
+TEST(a_minute_that_it_has_in_part_becomes_whole, .rows = 2)
 {
     scope(metric_sets_fini) struct metric_sets minutes = {0}, seconds = {0};
     const struct bytes key = {"a", 1};
@@ -141,14 +140,5 @@ START_TEST(a_minute_that_it_has_in_part_becomes_whole)
     ck_assert_double_eq(minutes.items[0].max, 60);
     ck_assert(metric_set_percentile(&minutes.items[0], 50, &median));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("missed");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_test(tc, each_minute_is_there_once);
-    tcase_add_loop_test(tc, a_minute_that_it_has_in_part_becomes_whole, 0, 2);
-    return run_cases("missed", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

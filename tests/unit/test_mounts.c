@@ -66,7 +66,7 @@ static bool meet(const char *a, const char *b)
     return result;
 }
 
-START_TEST(a_path_is_where_it_leads)
+TEST(a_path_is_where_it_leads)
 {
     static const struct {
         const char *a, *b;
@@ -106,9 +106,8 @@ START_TEST(a_path_is_where_it_leads)
         ck_assert_msg(meet(rows[i].a, rows[i].b) == rows[i].meet, "%s and %s", rows[i].a,
                       rows[i].b);
 }
-END_TEST
 
-START_TEST(all_is_below_the_root)
+TEST(all_is_below_the_root)
 {
     struct places root = {0}, other = {0};
 
@@ -118,7 +117,6 @@ START_TEST(all_is_below_the_root)
     places_fini(&root);
     places_fini(&other);
 }
-END_TEST
 
 /* How many places a task of this definition writes to: each path is two. */
 static size_t count(const char *json, bool as_processes)
@@ -140,7 +138,7 @@ static size_t count(const char *json, bool as_processes)
 #define HOST    ",'host':{'sourcePath':'/nowhere/db'}"
 #define MOUNTED ",'mountPoints':[{'sourceVolume':'v','containerPath':'/v'}]"
 
-START_TEST(volumes_that_others_have_too_and_that_are_written_count)
+TEST(volumes_that_others_have_too_and_that_are_written_count)
 {
     ck_assert_uint_ne(count(TASK(HOST, MOUNTED), false), 0);
     ck_assert_uint_ne(
@@ -154,25 +152,13 @@ START_TEST(volumes_that_others_have_too_and_that_are_written_count)
                             false),
                       0);
 }
-END_TEST
 
-START_TEST(of_a_plain_process_its_directory_counts)
+TEST(of_a_plain_process_its_directory_counts)
 {
     ck_assert_uint_ne(count(TASK("", ",'workingDirectory':'/nowhere/db'"), true), 0);
     ck_assert_uint_eq(count(TASK("", ",'workingDirectory':'/nowhere/db'"), false), 0);
     ck_assert_uint_eq(count(TASK("", ",'workingDirectory':'/'"), true), 0);
     ck_assert_uint_eq(count(TASK("", ""), true), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("mounts");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_path_is_where_it_leads);
-    tcase_add_test(tc, all_is_below_the_root);
-    tcase_add_test(tc, volumes_that_others_have_too_and_that_are_written_count);
-    tcase_add_test(tc, of_a_plain_process_its_directory_counts);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -1,7 +1,7 @@
 /* Networks of tasks: published ports, and who follows them. */
 #include "tests/unit/net_world.h"
 
-START_TEST(a_fixed_port_leads_to_the_task_at_the_workers_address_only)
+TEST(a_fixed_port_leads_to_the_task_at_the_workers_address_only)
 {
     Supervise__Network *web = must_up(&(struct task_needs){.dir = one,
                                                            .address = "127.1.0.1",
@@ -24,9 +24,8 @@ START_TEST(a_fixed_port_leads_to_the_task_at_the_workers_address_only)
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(a_dynamic_port_and_a_range_lead_there_too)
+TEST(a_dynamic_port_and_a_range_lead_there_too)
 {
     Supervise__Network *web = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE, .container_port = 80});
@@ -48,9 +47,8 @@ START_TEST(a_dynamic_port_and_a_range_lead_there_too)
     let_go(web);
     let_go(many);
 }
-END_TEST
 
-START_TEST(each_container_of_a_bridge_task_has_ports_and_an_address_of_its_own)
+TEST(each_container_of_a_bridge_task_has_ports_and_an_address_of_its_own)
 {
     Supervise__Network *task = must_up(&(struct task_needs){.dir = one,
                                                             .address = "127.1.0.1",
@@ -76,9 +74,8 @@ START_TEST(each_container_of_a_bridge_task_has_ports_and_an_address_of_its_own)
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(a_port_that_is_taken_is_refused_by_name)
+TEST(a_port_that_is_taken_is_refused_by_name)
 {
     struct task_needs wish = {.dir = one,
                               .address = "127.1.0.1",
@@ -110,7 +107,6 @@ START_TEST(a_port_that_is_taken_is_refused_by_name)
     ck_assert_int_eq(down(one, 2), 0);
     assert_clean(); /* Of the refused ones nothing was left to be removed. */
 }
-END_TEST
 
 /* What the sender of datagrams hears, from the same port all the time; "" in good time. */
 static void ck_assert_echo(int sender, const char *expected)
@@ -128,7 +124,7 @@ static void ck_assert_echo(int sender, const char *expected)
 
 static const char *const udp_ranges[] = {NULL, "9000-9003"};
 
-START_TEST(datagrams_of_one_sender_follow_the_port_from_task_to_task)
+TEST(datagrams_of_one_sender_follow_the_port_from_task_to_task, .rows = 2)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .mode = BRIDGE, .udp = true};
     struct sockaddr_in to = {.sin_family = AF_INET};
@@ -157,16 +153,5 @@ START_TEST(datagrams_of_one_sender_follow_the_port_from_task_to_task)
     close(sender);
     assert_clean();
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("network");
-
-    tcase_add_test(tc, a_fixed_port_leads_to_the_task_at_the_workers_address_only);
-    tcase_add_test(tc, a_dynamic_port_and_a_range_lead_there_too);
-    tcase_add_test(tc, each_container_of_a_bridge_task_has_ports_and_an_address_of_its_own);
-    tcase_add_test(tc, a_port_that_is_taken_is_refused_by_name);
-    tcase_add_loop_test(tc, datagrams_of_one_sender_follow_the_port_from_task_to_task, 0, 2);
-    return run_networks(tc, "network");
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

@@ -76,7 +76,7 @@ static bool is_ours(const char *labels, const char *vpc_id)
     return is_in;
 }
 
-START_TEST(a_namespace_is_of_the_vpc_that_it_names)
+TEST(a_namespace_is_of_the_vpc_that_it_names)
 {
     begin(2);
     create_vpc();
@@ -89,18 +89,16 @@ START_TEST(a_namespace_is_of_the_vpc_that_it_names)
     ck_assert(is_ours("\1x\4made", NULL) && is_ours("\1x\5usual", NULL));
     ck_assert(is_ours("\1x\3elb\10internal", MADE_VPC) && !is_ours("\1x\10internal", NULL));
 }
-END_TEST
 
-START_TEST(a_made_vpc_that_is_not_there_is_refused)
+TEST(a_made_vpc_that_is_not_there_is_refused)
 {
     begin(2);
     ask_for_namespace("made", MADE_VPC);
     ck_assert_ptr_nonnull(w.result->problem);
     ck_assert_ptr_nonnull(strstr(w.result->problem->text, MADE_VPC " does not exist"));
 }
-END_TEST
 
-START_TEST(beside_managers_of_the_first_level_all_names_are_passed_on)
+TEST(beside_managers_of_the_first_level_all_names_are_passed_on)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
@@ -112,8 +110,5 @@ START_TEST(beside_managers_of_the_first_level_all_names_are_passed_on)
     APPLY(RAISE_LEVEL, raise_level, &raise);
     ck_assert(is_ours("\3old", VPC_ID) && is_ours("\3old", MADE_VPC));
 }
-END_TEST
 
-RUN_TESTS("network domains", a_namespace_is_of_the_vpc_that_it_names,
-          a_made_vpc_that_is_not_there_is_refused,
-          beside_managers_of_the_first_level_all_names_are_passed_on)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -11,7 +11,7 @@ static const char definition[] =
     "{'name':'a','dnsServers':['192.0.2.1','192.0.2.2'],'dnsSearchDomains':['a.local','b.local'],"
     "'extraHosts':[{'hostname':'db','ipAddress':'192.0.2.3'}]}";
 
-START_TEST(hosts_and_name_servers_of_a_definition_are_in_its_files)
+TEST(hosts_and_name_servers_of_a_definition_are_in_its_files)
 {
     Supervise__Network network = SUPERVISE__NETWORK__INIT;
     Ecs__ContainerDefinition *container = (Ecs__ContainerDefinition *)bench_message(
@@ -28,13 +28,4 @@ START_TEST(hosts_and_name_servers_of_a_definition_are_in_its_files)
     free(hosts);
     free(servers);
     message_free(&container->base);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("network_files");
-
-    tcase_add_test(tc, hosts_and_name_servers_of_a_definition_are_in_its_files);
-    return run_cases("worker", tc);
 }

@@ -70,7 +70,7 @@ static void await_learnt_route(void)
                NULL);
 }
 
-START_TEST(tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_the_machine_s)
+TEST(tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_the_machine_s)
 {
     Supervise__Network *web, *plain, *neighbour, *afar;
     char expected[CIDR_TEXT_BYTES];
@@ -98,9 +98,8 @@ START_TEST(tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_
     let_go(neighbour);
     let_go(afar);
 }
-END_TEST
 
-START_TEST(a_task_finds_both_addresses_in_its_hosts)
+TEST(a_task_finds_both_addresses_in_its_hosts)
 {
     Supervise__Network *task = task_up(one, 1, true);
     Ecs__ContainerDefinition web = {.name = "web", .hostname = "here"};
@@ -110,9 +109,8 @@ START_TEST(a_task_finds_both_addresses_in_its_hosts)
     ck_assert_ptr_nonnull(strstr(hosts, both));
     let_go(task);
 }
-END_TEST
 
-START_TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from)
+TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from, .rows = 2)
 {
     char *apis[] = {"192.0.2.2:4510", "[" ROUTER "]:4510", "[nonsense]:1", "m1:4510"};
     char gateway[CIDR_TEXT_BYTES];
@@ -135,9 +133,8 @@ START_TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from)
     ck_assert_prints("nft list ruleset ip6 | grep -c 'fd00:ec2::/32.* reject'", "1\n");
     let_go(task);
 }
-END_TEST
 
-START_TEST(a_bridge_has_ipv6_only_while_a_task_there_has)
+TEST(a_bridge_has_ipv6_only_while_a_task_there_has)
 {
     static const char is_off[] = "cat /proc/sys/net/ipv6/conf/cais?*-*/disable_ipv6";
 
@@ -149,9 +146,8 @@ START_TEST(a_bridge_has_ipv6_only_while_a_task_there_has)
     ck_assert_int_eq(down(one, 2), 0);
     ck_assert_prints(is_off, "1\n");
 }
-END_TEST
 
-START_TEST(a_machine_with_ipv6_switched_off_runs_the_task_without)
+TEST(a_machine_with_ipv6_switched_off_runs_the_task_without)
 {
     Supervise__Network *task;
 
@@ -162,9 +158,8 @@ START_TEST(a_machine_with_ipv6_switched_off_runs_the_task_without)
     ck_assert_hears(task, address_of(task), 80, address_of(task));
     let_go(task);
 }
-END_TEST
 
-START_TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
+TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
 {
     open_dual_stack();
     run_script("ip link add deaf type veth; echo 0 >/proc/sys/net/ipv6/conf/deaf/accept_ra", NULL);
@@ -175,9 +170,8 @@ START_TEST(the_machine_keeps_and_learns_the_routes_that_routers_advertise)
     run_script("ip -6 route flush proto ra", NULL);
     await_learnt_route();
 }
-END_TEST
 
-START_TEST(nobody_takes_a_task_for_a_router)
+TEST(nobody_takes_a_task_for_a_router, .rows = 2)
 {
     Supervise__Network *liar = task_up(one, 1, true), *victim = task_up(one, 2, _i);
     scope(text_free) char *learnt = mem_format(
@@ -192,11 +186,10 @@ START_TEST(nobody_takes_a_task_for_a_router)
     let_go(liar);
     let_go(victim);
 }
-END_TEST
 
 /* The machine asks once who has the address, and then waits for longer than the test lasts. The
  * early call would reach the task without having met its rules, and the later one would wait. */
-START_TEST(calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_task)
+TEST(calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_task, .rows = 2)
 {
     Supervise__Network *first = task_up(one, 1, true), *web;
     uint32_t next = beginning(first, 32) + 1;
@@ -220,26 +213,10 @@ START_TEST(calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_t
     let_go(first);
     let_go(web);
 }
-END_TEST
 
-int main(void)
+static const char *why_skipped(void)
 {
-    TCase *tc;
-
-    if (!ipv6_is_known()) {
-        printf("skipped: this kernel has no IPv6\n");
-        return 77;
-    }
-    tc = tcase_create("network_ipv6");
-    tcase_add_test(
-        tc, tasks_reach_each_other_with_their_own_addresses_and_the_outside_with_the_machine_s);
-    tcase_add_test(tc, a_task_finds_both_addresses_in_its_hosts);
-    tcase_add_loop_test(tc, a_task_reaches_neither_the_machine_nor_what_it_is_kept_from, 0, 2);
-    tcase_add_test(tc, a_bridge_has_ipv6_only_while_a_task_there_has);
-    tcase_add_test(tc, a_machine_with_ipv6_switched_off_runs_the_task_without);
-    tcase_add_test(tc, the_machine_keeps_and_learns_the_routes_that_routers_advertise);
-    tcase_add_loop_test(tc, nobody_takes_a_task_for_a_router, 0, 2);
-    tcase_add_loop_test(
-        tc, calls_to_an_address_before_a_task_has_it_neither_reach_nor_hide_the_task, 0, 2);
-    return run_networks(tc, "network_ipv6");
+    return ipv6_is_known() ? networks_missing() : "this kernel has no IPv6";
 }
+
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = why_skipped);

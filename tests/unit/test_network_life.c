@@ -28,7 +28,7 @@ static void lease_the_rest(const Supervise__Network *first)
     }
 }
 
-START_TEST(an_address_more_than_there_are_is_refused)
+TEST(an_address_more_than_there_are_is_refused)
 {
     Supervise__Network *first = must_up(
         &(struct task_needs){.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC});
@@ -43,10 +43,9 @@ START_TEST(an_address_more_than_there_are_is_refused)
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
 }
-END_TEST
 
 /* One to a company's 10.0.0.0/8 is in nobody's way; one to a zone's addresses is. */
-START_TEST(routes_of_the_machine_are_respected)
+TEST(routes_of_the_machine_are_respected)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Supervise__Network *task = must_up(&wish);
@@ -64,7 +63,6 @@ START_TEST(routes_of_the_machine_are_respected)
     ck_assert_uint_eq(beginning(task, 10), 10U << 24 | 64U << 16);
     let_go(task);
 }
-END_TEST
 
 /* End this process if it asks for a socket, as whoever speaks to a device needs one. */
 static void do_without_sockets(void)
@@ -83,7 +81,7 @@ static void do_without_sockets(void)
 
 /* The kernel lets who asks a device wait for all who make or remove one: an agent that did was
  * silent for seconds while a hundred tasks began. */
-START_TEST(a_place_is_known_without_asking_a_device)
+TEST(a_place_is_known_without_asking_a_device)
 {
     Supervise__Network *task = must_up(
         &(struct task_needs){.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE});
@@ -101,11 +99,10 @@ START_TEST(a_place_is_known_without_asking_a_device)
     ck_assert_int_eq(status, 0);
     let_go(task);
 }
-END_TEST
 
 static const Ecs__NetworkMode__Value bridged[] = {BRIDGE, AWSVPC};
 
-START_TEST(a_container_may_go_without)
+TEST(a_container_may_go_without, .rows = 2)
 {
     Supervise__Network *task = must_up(&(struct task_needs){.dir = one,
                                                             .address = "127.1.0.1",
@@ -127,9 +124,8 @@ START_TEST(a_container_may_go_without)
     ck_assert_int_eq(down(one, 1), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(a_link_is_a_name_for_another_containers_address)
+TEST(a_link_is_a_name_for_another_containers_address)
 {
     Supervise__Network *task = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE, .two = true});
@@ -147,7 +143,6 @@ START_TEST(a_link_is_a_name_for_another_containers_address)
     ck_assert_msg(strstr(hosts, store) && strstr(hosts, plain), "%s", hosts);
     let_go(task);
 }
-END_TEST
 
 static const struct {
     Ecs__NetworkMode__Value mode;
@@ -180,7 +175,7 @@ static void ck_assert_comes_to(const Supervise__Network *from, int door)
     ck_assert_int_eq(status, 0);
 }
 
-START_TEST(who_asks_the_metadata_endpoint_is_known_by_its_socket)
+TEST(who_asks_the_metadata_endpoint_is_known_by_its_socket, .rows = 3)
 {
     Supervise__Network *task = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = own_modes[_i].mode, .two = true});
@@ -204,9 +199,8 @@ START_TEST(who_asks_the_metadata_endpoint_is_known_by_its_socket)
     let_go(task);
     assert_clean();
 }
-END_TEST
 
-START_TEST(a_bridge_that_an_earlier_program_made_keeps_its_subnet)
+TEST(a_bridge_that_an_earlier_program_made_keeps_its_subnet)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Supervise__Network *task;
@@ -223,7 +217,6 @@ START_TEST(a_bridge_that_an_earlier_program_made_keeps_its_subnet)
     ck_assert_int_eq(down(one, 2), 0);
     assert_clean();
 }
-END_TEST
 
 /* Each is there a little later than the one before. */
 static const char *const traces[] = {
@@ -237,7 +230,7 @@ static const char *const traces[] = {
     "/usr/sbin/nft list tables | grep cais",
 };
 
-START_TEST(whatever_a_killed_up_had_made_is_removed)
+TEST(whatever_a_killed_up_had_made_is_removed, .rows = ROWS(traces))
 {
     scope(text_free) char *await = mem_format("until %s >/dev/null 2>&1; do :; done", traces[_i]);
     struct task_needs wish = {.dir = one,
@@ -262,9 +255,8 @@ START_TEST(whatever_a_killed_up_had_made_is_removed)
     assert_clean();
     ck_assert_int_eq(down(one, 1), 0);
 }
-END_TEST
 
-START_TEST(networks_of_tasks_and_workers_that_are_gone_are_swept)
+TEST(networks_of_tasks_and_workers_that_are_gone_are_swept)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Supervise__Network *kept;
@@ -293,21 +285,5 @@ START_TEST(networks_of_tasks_and_workers_that_are_gone_are_swept)
     assert_clean();
     let_go(kept);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("network_life");
-
-    tcase_add_test(tc, an_address_more_than_there_are_is_refused);
-    tcase_add_test(tc, a_place_is_known_without_asking_a_device);
-    tcase_add_test(tc, routes_of_the_machine_are_respected);
-    tcase_add_loop_test(tc, a_container_may_go_without, 0, 2);
-    tcase_add_test(tc, a_link_is_a_name_for_another_containers_address);
-    tcase_add_loop_test(tc, who_asks_the_metadata_endpoint_is_known_by_its_socket, 0, 3);
-    tcase_add_test(tc, a_bridge_that_an_earlier_program_made_keeps_its_subnet);
-    tcase_add_loop_test(tc, whatever_a_killed_up_had_made_is_removed, 0,
-                        sizeof traces / sizeof *traces);
-    tcase_add_test(tc, networks_of_tasks_and_workers_that_are_gone_are_swept);
-    return run_networks(tc, "network_life");
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

@@ -85,7 +85,7 @@ static size_t members(void)
     return count;
 }
 
-START_TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
+TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
 {
     scope(map_free) Network__Map *map = NULL;
 
@@ -101,9 +101,8 @@ START_TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
     report_at(2, STOPPED, "127.128.0.7");
     ck_assert_uint_eq(members(), 0);
 }
-END_TEST
 
-START_TEST(tasks_that_run_become_members_when_the_level_rises)
+TEST(tasks_that_run_become_members_when_the_level_rises)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     Network__Version version;
@@ -118,9 +117,8 @@ START_TEST(tasks_that_run_become_members_when_the_level_rises)
     APPLY(RAISE_LEVEL, raise_level, &raise);
     ck_assert_uint_eq(members(), 1);
 }
-END_TEST
 
-START_TEST(a_worker_that_says_the_same_again_changes_nothing)
+TEST(a_worker_that_says_the_same_again_changes_nothing)
 {
     scope(map_free) Network__Map *map = NULL;
     Network__Version version;
@@ -136,7 +134,6 @@ START_TEST(a_worker_that_says_the_same_again_changes_nothing)
     report_host(worker, 1, 0x0a400400);
     ck_assert_ptr_nonnull(w.result->problem);
 }
-END_TEST
 
 static uint32_t subnet_of(unsigned worker_number)
 {
@@ -145,7 +142,7 @@ static uint32_t subnet_of(unsigned worker_number)
     return map_peer(map, id_of(worker_number))->host->subnet;
 }
 
-START_TEST(a_subnet_is_one_workers_until_that_moves_or_is_removed)
+TEST(a_subnet_is_one_workers_until_that_moves_or_is_removed)
 {
     Command__DeregisterContainerInstance removal = COMMAND__DEREGISTER_CONTAINER_INSTANCE__INIT;
     uint64_t other;
@@ -166,9 +163,8 @@ START_TEST(a_subnet_is_one_workers_until_that_moves_or_is_removed)
     report_host(other, 1, 0x0a400400);
     ck_assert_uint_eq(subnet_of(2), 0x0a400400);
 }
-END_TEST
 
-START_TEST(what_is_no_subnet_of_tasks_is_not_granted)
+TEST(what_is_no_subnet_of_tasks_is_not_granted)
 {
     Network__Version version;
 
@@ -180,9 +176,8 @@ START_TEST(what_is_no_subnet_of_tasks_is_not_granted)
     report_host(worker, 1, 0x0a400100);
     ck_assert_uint_eq(subnet_of(1), 0);
 }
-END_TEST
 
-START_TEST(a_version_of_another_history_gets_the_whole_map)
+TEST(a_version_of_another_history_gets_the_whole_map)
 {
     scope(map_free) Network__Map *same = NULL;
     scope(map_free) Network__Map *other = NULL;
@@ -198,9 +193,8 @@ START_TEST(a_version_of_another_history_gets_the_whole_map)
     other = read_since(&version);
     ck_assert(other->complete);
 }
-END_TEST
 
-START_TEST(changes_merge_into_the_whole_map)
+TEST(changes_merge_into_the_whole_map)
 {
     scope(map_free) Network__Map *followed = NULL;
     char address[CIDR_TEXT_BYTES];
@@ -229,10 +223,9 @@ START_TEST(changes_merge_into_the_whole_map)
     }
     ck_assert_uint_gt(members(), 10);
 }
-END_TEST
 
 /* So a member finds its cohort by halving, and not by a look at each. */
-START_TEST(cohorts_are_kept_in_the_order_of_their_attachments)
+TEST(cohorts_are_kept_in_the_order_of_their_attachments)
 {
     scope(map_free) Network__Map *map = (Network__Map *)message_new(&network__map__descriptor);
     Network__Attachment attachment = NETWORK__ATTACHMENT__INIT;
@@ -253,10 +246,9 @@ START_TEST(cohorts_are_kept_in_the_order_of_their_attachments)
     for (size_t i = 0; i < 16; i++)
         ck_assert_ptr_eq(map->cohorts[i], cohorts[i]);
 }
-END_TEST
 
 /* Nothing stops a worker from saying another address later. */
-START_TEST(a_task_becomes_a_member_with_its_first_address_of_the_cluster)
+TEST(a_task_becomes_a_member_with_its_first_address_of_the_cluster)
 {
     begin(2);
     place_tasks(service, 1, 1, 1, worker);
@@ -264,7 +256,6 @@ START_TEST(a_task_becomes_a_member_with_its_first_address_of_the_cluster)
     report_at(1, RUNNING, "10.64.0.2");
     ck_assert_uint_eq(members(), 1);
 }
-END_TEST
 
 static void ck_assert_check_says(const char *piece)
 {
@@ -275,7 +266,7 @@ static void ck_assert_check_says(const char *piece)
 }
 
 /* The record under the first key is taken away, and put under one where it does not belong. */
-START_TEST(a_map_that_does_not_fit_the_other_tables_is_found)
+TEST(a_map_that_does_not_fit_the_other_tables_is_found)
 {
     static const struct {
         enum table table;
@@ -308,9 +299,8 @@ START_TEST(a_map_that_does_not_fit_the_other_tables_is_found)
         ck_assert_int_eq(txn_put(w.txn, rows[i].table, key_bytes(&first), value), 0);
     }
 }
-END_TEST
 
-START_TEST(a_workers_groups_are_ids_between_separators)
+TEST(a_workers_groups_are_ids_between_separators)
 {
 #define MADE(n) "sg-" VPC_MADE_PREFIX "00000000000" #n
     static const char *const rows[][2] = {
@@ -333,9 +323,8 @@ START_TEST(a_workers_groups_are_ids_between_separators)
         ck_assert_pstr_eq(text, rows[i][1]);
     }
 }
-END_TEST
 
-START_TEST(blocks_are_read_as_ec2_reads_them)
+TEST(blocks_are_read_as_ec2_reads_them)
 {
     static const char *const rows[][2] = {
         {"10.0.1.7/16", "10.0.0.0/16"},
@@ -362,15 +351,5 @@ START_TEST(blocks_are_read_as_ec2_reads_them)
     ck_assert(cidr_parse(VPC_IPV6_ADDRESSES, &cidr) && !cidrs_overlap(&all, &cidr));
     ck_assert_str_eq(ipv6_of_task(0x0a400102, text), "fd0c:a15::a40:102");
 }
-END_TEST
 
-RUN_TESTS("network map", a_task_is_a_member_from_its_address_until_it_has_stopped,
-          tasks_that_run_become_members_when_the_level_rises,
-          a_worker_that_says_the_same_again_changes_nothing,
-          a_subnet_is_one_workers_until_that_moves_or_is_removed,
-          what_is_no_subnet_of_tasks_is_not_granted,
-          a_version_of_another_history_gets_the_whole_map, changes_merge_into_the_whole_map,
-          cohorts_are_kept_in_the_order_of_their_attachments,
-          a_task_becomes_a_member_with_its_first_address_of_the_cluster,
-          a_map_that_does_not_fit_the_other_tables_is_found,
-          a_workers_groups_are_ids_between_separators, blocks_are_read_as_ec2_reads_them)
+SUITE(.set_up = world_open, .tear_down = world_close);

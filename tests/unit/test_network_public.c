@@ -85,7 +85,7 @@ static const struct {
     {"198.51.100.7", OUTSIDE "ip route add 198.51.100.0/24 dev eth0"},
 };
 
-START_TEST(an_address_of_the_pool_is_the_task_s_in_both_directions)
+TEST(an_address_of_the_pool_is_the_task_s_in_both_directions, .rows = COUNT(pools))
 {
     const char *address = pools[_i].address;
     scope(text_free) char *ping = mem_format(OUTSIDE "busybox ping -c 1 -W 20 %s", address);
@@ -104,9 +104,8 @@ START_TEST(an_address_of_the_pool_is_the_task_s_in_both_directions)
     ck_assert_hears(&outside, WORKER, 80, "");
     let_go(task);
 }
-END_TEST
 
-START_TEST(tasks_and_the_machine_reach_an_address_of_the_pool)
+TEST(tasks_and_the_machine_reach_an_address_of_the_pool, .rows = 2)
 {
     scope(text_free) char *bridges_pass = mem_format(
         "f=/proc/sys/net/bridge/bridge-nf-call-iptables; [ ! -e $f ] || echo %d >$f", _i);
@@ -134,9 +133,8 @@ START_TEST(tasks_and_the_machine_reach_an_address_of_the_pool)
     let_go(neighbour);
     let_go(afar);
 }
-END_TEST
 
-START_TEST(the_machine_s_programs_are_not_reached_there_even_without_rules)
+TEST(the_machine_s_programs_are_not_reached_there_even_without_rules)
 {
     Supervise__Network *task;
 
@@ -152,9 +150,8 @@ START_TEST(the_machine_s_programs_are_not_reached_there_even_without_rules)
     ck_assert_hears(&outside, POOLED, 80, CALLER);
     let_go(task);
 }
-END_TEST
 
-START_TEST(neighbours_that_remember_another_machine_are_told)
+TEST(neighbours_that_remember_another_machine_are_told)
 {
     open_with(POOLED, NULL);
     run_script(OUTSIDE "ip neighbour add " POOLED " lladdr 02:00:00:00:00:09 dev eth0 nud stale;"
@@ -166,9 +163,8 @@ START_TEST(neighbours_that_remember_another_machine_are_told)
                " | grep -q 02:00:00:00:00:01 && exit; sleep 0.1; done; exit 1",
                NULL);
 }
-END_TEST
 
-START_TEST(an_address_is_answered_for_again_after_its_interface_was_down)
+TEST(an_address_is_answered_for_again_after_its_interface_was_down)
 {
     open_with(POOLED, NULL);
     let_go(public_up(1));
@@ -177,9 +173,8 @@ START_TEST(an_address_is_answered_for_again_after_its_interface_was_down)
     run_keeper();
     ck_assert_hears(&outside, POOLED, 80, CALLER);
 }
-END_TEST
 
-START_TEST(a_used_up_pool_leaves_the_worker_s_ports_until_an_address_comes_back)
+TEST(a_used_up_pool_leaves_the_worker_s_ports_until_an_address_comes_back)
 {
     Supervise__Network *first, *second, *third;
 
@@ -203,7 +198,6 @@ START_TEST(a_used_up_pool_leaves_the_worker_s_ports_until_an_address_comes_back)
     let_go(second);
     let_go(third);
 }
-END_TEST
 
 /* What a process leaves that is killed while it makes or removes the network. */
 static const char *const half_done[] = {
@@ -215,7 +209,7 @@ static const char *const half_done[] = {
     "ip link delete uplink",
 };
 
-START_TEST(an_address_goes_with_its_task_from_any_state)
+TEST(an_address_goes_with_its_task_from_any_state, .rows = COUNT(half_done))
 {
     open_with(POOLED, NULL);
     let_go(public_up(1));
@@ -227,7 +221,6 @@ START_TEST(an_address_goes_with_its_task_from_any_state)
     ck_assert_int_eq(down(one, 2), 0);
     assert_clean();
 }
-END_TEST
 
 static const struct {
     const char *pool, *problem;
@@ -244,7 +237,7 @@ static const struct {
     {"224.0.0.1", "cannot"},
 };
 
-START_TEST(a_pool_is_checked)
+TEST(a_pool_is_checked, .rows = COUNT(pool_texts))
 {
     scope(text_free) char *problem = public_pool_problem(pool_texts[_i].pool, WORKER);
 
@@ -253,11 +246,10 @@ START_TEST(a_pool_is_checked)
     else
         ck_assert_pstr_eq(problem, NULL);
 }
-END_TEST
 
 /* ---- the worker's address */
 
-START_TEST(the_first_task_gets_its_own_port_and_the_next_a_dynamic_one)
+TEST(the_first_task_gets_its_own_port_and_the_next_a_dynamic_one)
 {
     Supervise__Network *first, *second;
 
@@ -279,7 +271,6 @@ START_TEST(the_first_task_gets_its_own_port_and_the_next_a_dynamic_one)
     let_go(first);
     let_go(second);
 }
-END_TEST
 
 enum owner { PROGRAM, BRIDGE_TASK, HOST_TASK, BALANCER };
 
@@ -298,7 +289,7 @@ static void want_port(enum owner owner)
         let_go(must_up(&wish));
 }
 
-START_TEST(a_port_that_another_wants_is_not_lent)
+TEST(a_port_that_another_wants_is_not_lent, .rows = BALANCER + 1)
 {
     Supervise__Network *task;
     int range;
@@ -311,9 +302,8 @@ START_TEST(a_port_that_another_wants_is_not_lent)
     ck_assert_hears(&outside, WORKER, lent_port(task), CALLER);
     let_go(task);
 }
-END_TEST
 
-START_TEST(a_task_is_moved_off_a_port_that_another_comes_to_want)
+TEST(a_task_is_moved_off_a_port_that_another_comes_to_want, .rows = BALANCER + 1)
 {
     Supervise__Network *task, *next;
 
@@ -336,9 +326,8 @@ START_TEST(a_task_is_moved_off_a_port_that_another_comes_to_want)
     let_go(task);
     let_go(next);
 }
-END_TEST
 
-START_TEST(a_program_that_begins_to_listen_is_reached_from_outside_at_once)
+TEST(a_program_that_begins_to_listen_is_reached_from_outside_at_once)
 {
     open_with(NULL, NULL);
     let_go(public_up(1));
@@ -347,9 +336,8 @@ START_TEST(a_program_that_begins_to_listen_is_reached_from_outside_at_once)
     serve(NULL, "0.0.0.0", 80);
     ck_assert_hears(&outside, WORKER, 80, CALLER);
 }
-END_TEST
 
-START_TEST(a_flow_of_datagrams_follows_the_port)
+TEST(a_flow_of_datagrams_follows_the_port)
 {
     static const char ask[] =
         OUTSIDE "python3 -c 'import socket; s = socket.socket(type=socket.SOCK_DGRAM);"
@@ -371,9 +359,8 @@ START_TEST(a_flow_of_datagrams_follows_the_port)
     ck_assert_prints(ask, "b'program'\n");
     let_go(task);
 }
-END_TEST
 
-START_TEST(a_range_is_lent_unless_it_is_too_long)
+TEST(a_range_is_lent_unless_it_is_too_long)
 {
     struct task_needs wish = {.dir = one,
                               .address = WORKER,
@@ -394,11 +381,10 @@ START_TEST(a_range_is_lent_unless_it_is_too_long)
     assert_notice(task, "port 8000/tcp is not reached");
     let_go(task);
 }
-END_TEST
 
 /* ---- none */
 
-START_TEST(a_subnet_without_a_way_to_the_internet_gives_no_address)
+TEST(a_subnet_without_a_way_to_the_internet_gives_no_address)
 {
     Network__Route route = NETWORK__ROUTE__INIT, *routes[] = {&route};
     Network__Subnet subnet = NETWORK__SUBNET__INIT;
@@ -427,29 +413,7 @@ START_TEST(a_subnet_without_a_way_to_the_internet_gives_no_address)
     ck_assert(public_is_due(one, &enabled));
     let_go(task);
 }
-END_TEST
 
 #define COUNT(rows) (sizeof(rows) / sizeof *(rows))
 
-int main(void)
-{
-    TCase *tc = tcase_create("network_public");
-
-    tcase_add_loop_test(tc, an_address_of_the_pool_is_the_task_s_in_both_directions, 0,
-                        COUNT(pools));
-    tcase_add_loop_test(tc, tasks_and_the_machine_reach_an_address_of_the_pool, 0, 2);
-    tcase_add_test(tc, the_machine_s_programs_are_not_reached_there_even_without_rules);
-    tcase_add_test(tc, neighbours_that_remember_another_machine_are_told);
-    tcase_add_test(tc, an_address_is_answered_for_again_after_its_interface_was_down);
-    tcase_add_test(tc, a_used_up_pool_leaves_the_worker_s_ports_until_an_address_comes_back);
-    tcase_add_loop_test(tc, an_address_goes_with_its_task_from_any_state, 0, COUNT(half_done));
-    tcase_add_loop_test(tc, a_pool_is_checked, 0, COUNT(pool_texts));
-    tcase_add_test(tc, the_first_task_gets_its_own_port_and_the_next_a_dynamic_one);
-    tcase_add_loop_test(tc, a_port_that_another_wants_is_not_lent, 0, BALANCER + 1);
-    tcase_add_loop_test(tc, a_task_is_moved_off_a_port_that_another_comes_to_want, 0, BALANCER + 1);
-    tcase_add_test(tc, a_program_that_begins_to_listen_is_reached_from_outside_at_once);
-    tcase_add_test(tc, a_flow_of_datagrams_follows_the_port);
-    tcase_add_test(tc, a_range_is_lent_unless_it_is_too_long);
-    tcase_add_test(tc, a_subnet_without_a_way_to_the_internet_gives_no_address);
-    return run_networks(tc, "network_public");
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

@@ -34,7 +34,7 @@ static void way_is(const char *address, const char *expected)
     ck_assert_str_eq(buffer_text(&way), expected);
 }
 
-START_TEST(the_address_of_a_task_that_is_gone_is_refused_here)
+TEST(the_address_of_a_task_that_is_gone_is_refused_here)
 {
     const struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Supervise__Network *task;
@@ -58,9 +58,8 @@ START_TEST(the_address_of_a_task_that_is_gone_is_refused_here)
     run_script("ip link del out", NULL);
     assert_clean();
 }
-END_TEST
 
-START_TEST(a_worker_that_ends_before_its_tasks_gives_its_range_back_with_the_last)
+TEST(a_worker_that_ends_before_its_tasks_gives_its_range_back_with_the_last)
 {
     const struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
     int fd = hold();
@@ -73,9 +72,8 @@ START_TEST(a_worker_that_ends_before_its_tasks_gives_its_range_back_with_the_las
     ck_assert_int_ne(network_let_go(one, hold()), -1); /* And again. */
     assert_clean();
 }
-END_TEST
 
-START_TEST(the_range_of_a_worker_that_was_killed_is_its_own_again_or_swept)
+TEST(the_range_of_a_worker_that_was_killed_is_its_own_again_or_swept)
 {
     struct place *place;
     uint32_t subnet;
@@ -93,14 +91,5 @@ START_TEST(the_range_of_a_worker_that_was_killed_is_its_own_again_or_swept)
     run_script("test -z \"$(ip route show type unreachable)\"", NULL);
     assert_clean();
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("network_range");
-
-    tcase_add_test(tc, the_address_of_a_task_that_is_gone_is_refused_here);
-    tcase_add_test(tc, a_worker_that_ends_before_its_tasks_gives_its_range_back_with_the_last);
-    tcase_add_test(tc, the_range_of_a_worker_that_was_killed_is_its_own_again_or_swept);
-    return run_networks(tc, "network_range");
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

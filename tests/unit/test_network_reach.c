@@ -1,7 +1,7 @@
 /* Networks of tasks: who reaches whom. */
 #include "tests/unit/net_world.h"
 
-START_TEST(tasks_are_reached_from_outside_and_reach_out)
+TEST(tasks_are_reached_from_outside_and_reach_out)
 {
     struct task_needs wish = {.dir = one,
                               .address = "192.0.2.1",
@@ -28,9 +28,8 @@ START_TEST(tasks_are_reached_from_outside_and_reach_out)
     let_go(web);
     let_go(neighbour);
 }
-END_TEST
 
-START_TEST(another_machine_that_has_a_route_reaches_an_address_of_its_own)
+TEST(another_machine_that_has_a_route_reaches_an_address_of_its_own)
 {
     struct task_needs wish = {.dir = one, .address = "192.0.2.1", .task = 1, .mode = AWSVPC};
     Supervise__Network outside, *web, *hidden;
@@ -47,9 +46,8 @@ START_TEST(another_machine_that_has_a_route_reaches_an_address_of_its_own)
     let_go(web);
     let_go(hidden);
 }
-END_TEST
 
-START_TEST(tasks_of_two_workers_talk_at_their_own_addresses)
+TEST(tasks_of_two_workers_talk_at_their_own_addresses)
 {
     Supervise__Network *web = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC, .container_port = 80});
@@ -71,7 +69,6 @@ START_TEST(tasks_of_two_workers_talk_at_their_own_addresses)
     let_go(client);
     let_go(hidden);
 }
-END_TEST
 
 struct datagram {
     const char *address;
@@ -105,7 +102,7 @@ static void give_up_loopback(const Supervise__Network *task, const char *gateway
     run_script(script, NULL);
 }
 
-START_TEST(a_task_does_not_reach_the_machine)
+TEST(a_task_does_not_reach_the_machine)
 {
     Supervise__Network *task = must_up(&(struct task_needs){
         .dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE, .container_port = 80});
@@ -118,11 +115,10 @@ START_TEST(a_task_does_not_reach_the_machine)
     ck_assert_hears(task, "169.254.169.254", 80, "");
     let_go(task);
 }
-END_TEST
 
 static const Ecs__NetworkMode__Value bridged[] = {BRIDGE, AWSVPC};
 
-START_TEST(in_a_laboratory_tasks_reach_published_ports)
+TEST(in_a_laboratory_tasks_reach_published_ports, .rows = 2)
 {
     Supervise__Network *web = must_up(&(struct task_needs){.dir = one,
                                                            .address = "127.1.0.1",
@@ -148,9 +144,8 @@ START_TEST(in_a_laboratory_tasks_reach_published_ports)
     ck_assert_int_eq(down(one, 1) | down(one, 2) | down(other, 3), 0);
     assert_clean();
 }
-END_TEST
 
-START_TEST(in_a_laboratory_tasks_reach_published_ranges_and_datagrams)
+TEST(in_a_laboratory_tasks_reach_published_ranges_and_datagrams)
 {
     struct task_needs wish = {.dir = one,
                               .address = "127.1.0.1",
@@ -169,7 +164,6 @@ START_TEST(in_a_laboratory_tasks_reach_published_ranges_and_datagrams)
     let_go(web);
     let_go(client);
 }
-END_TEST
 
 /* Managers, workers and the API of a laboratory listen at such addresses, and so do other servers
  * of the machine. */
@@ -179,7 +173,7 @@ static const struct {
 } private_servers[] = {{"127.1.1.1", 4510}, {"127.1.0.1", 7000}, {"127.2.0.1", 53},
                        {"127.0.0.1", 4510}, {"127.0.0.53", 53},  {"127.255.255.254", 80}};
 
-START_TEST(in_a_laboratory_tasks_reach_nothing_else_there)
+TEST(in_a_laboratory_tasks_reach_nothing_else_there, .rows = ROWS(private_servers))
 {
     Supervise__Network *task = must_up(&(struct task_needs){.dir = one,
                                                             .address = "127.1.0.1",
@@ -197,7 +191,6 @@ START_TEST(in_a_laboratory_tasks_reach_nothing_else_there)
     ck_assert_hears(task, address, port, "");
     let_go(task);
 }
-END_TEST
 
 /* From now on the machine does not see what neighbours say to each other, if it did. */
 static void unfilter_bridge(void)
@@ -207,7 +200,7 @@ static void unfilter_bridge(void)
         NULL);
 }
 
-START_TEST(in_a_laboratory_a_containers_loopback_is_its_own)
+TEST(in_a_laboratory_a_containers_loopback_is_its_own)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
     Supervise__Network *web = must_up(&wish), *neighbour;
@@ -223,10 +216,9 @@ START_TEST(in_a_laboratory_a_containers_loopback_is_its_own)
     let_go(web);
     let_go(neighbour);
 }
-END_TEST
 
 /* Many a server takes who calls from 127.0.0.0/8 for a friend. */
-START_TEST(in_a_laboratory_nobody_calls_from_a_loopback_address)
+TEST(in_a_laboratory_nobody_calls_from_a_loopback_address)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = BRIDGE};
     Supervise__Network *web = must_up(&wish), *neighbour;
@@ -246,10 +238,9 @@ START_TEST(in_a_laboratory_nobody_calls_from_a_loopback_address)
     let_go(web);
     let_go(neighbour);
 }
-END_TEST
 
 /* The API of a manager elsewhere: here, at another task's address. */
-START_TEST(a_task_does_not_reach_what_it_is_kept_from)
+TEST(a_task_does_not_reach_what_it_is_kept_from)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Supervise__Network *task = must_up(&wish), *elsewhere;
@@ -270,7 +261,6 @@ START_TEST(a_task_does_not_reach_what_it_is_kept_from)
     let_go(task);
     let_go(elsewhere);
 }
-END_TEST
 
 static const struct {
     const char *rules;
@@ -287,7 +277,7 @@ static const struct {
      NULL},
 };
 
-START_TEST(a_firewall_in_the_way_is_named)
+TEST(a_firewall_in_the_way_is_named, .rows = ROWS(firewalls))
 {
     scope(text_free) char *script =
         mem_format("printf '%s\\n' | /usr/sbin/nft -f -", firewalls[_i].rules);
@@ -300,7 +290,6 @@ START_TEST(a_firewall_in_the_way_is_named)
     else
         ck_assert_ptr_null(found);
 }
-END_TEST
 
 /* The machine's /etc/resolv.conf, as this test's process sees it. */
 static void set_resolver(const char *text)
@@ -313,7 +302,7 @@ static void set_resolver(const char *text)
     ck_assert_int_eq(mount("/run/resolv.conf", "/etc/resolv.conf", NULL, MS_BIND, NULL), 0);
 }
 
-START_TEST(a_name_server_that_only_the_machine_reaches_is_reached_by_the_bridge)
+TEST(a_name_server_that_only_the_machine_reaches_is_reached_by_the_bridge)
 {
     struct task_needs wish = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -330,25 +319,5 @@ START_TEST(a_name_server_that_only_the_machine_reaches_is_reached_by_the_bridge)
     free(text);
     let_go(task);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("network_reach");
-
-    tcase_add_test(tc, tasks_are_reached_from_outside_and_reach_out);
-    tcase_add_test(tc, another_machine_that_has_a_route_reaches_an_address_of_its_own);
-    tcase_add_test(tc, tasks_of_two_workers_talk_at_their_own_addresses);
-    tcase_add_test(tc, a_task_does_not_reach_the_machine);
-    tcase_add_loop_test(tc, in_a_laboratory_tasks_reach_published_ports, 0, 2);
-    tcase_add_test(tc, in_a_laboratory_tasks_reach_published_ranges_and_datagrams);
-    tcase_add_loop_test(tc, in_a_laboratory_tasks_reach_nothing_else_there, 0,
-                        sizeof private_servers / sizeof *private_servers);
-    tcase_add_test(tc, in_a_laboratory_a_containers_loopback_is_its_own);
-    tcase_add_test(tc, in_a_laboratory_nobody_calls_from_a_loopback_address);
-    tcase_add_test(tc, a_task_does_not_reach_what_it_is_kept_from);
-    tcase_add_loop_test(tc, a_firewall_in_the_way_is_named, 0,
-                        sizeof firewalls / sizeof *firewalls);
-    tcase_add_test(tc, a_name_server_that_only_the_machine_reaches_is_reached_by_the_bridge);
-    return run_networks(tc, "network_reach");
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

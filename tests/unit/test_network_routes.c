@@ -106,7 +106,7 @@ static struct task_needs task(unsigned number)
 
 /* ---- agreement */
 
-START_TEST(tasks_wait_until_the_subnet_is_granted)
+TEST(tasks_wait_until_the_subnet_is_granted)
 {
     proposal();
     ck_assert_int_eq(admission(), AGREEMENT_AWAITED);
@@ -117,23 +117,20 @@ START_TEST(tasks_wait_until_the_subnet_is_granted)
     ck_assert_int_eq(admission(), 0);
     ck_assert_uint_eq(host->segment_prefix, 24);
 }
-END_TEST
 
-START_TEST(tasks_do_not_wait_for_managers_of_the_first_release)
+TEST(tasks_do_not_wait_for_managers_of_the_first_release)
 {
     run_round(&(struct map_round){.host = host, .is_unserved = true});
     ck_assert_int_eq(admission(), 0);
 }
-END_TEST
 
-START_TEST(tasks_do_not_wait_at_the_first_level)
+TEST(tasks_do_not_wait_at_the_first_level)
 {
     follow(NULL);
     ck_assert_int_eq(admission(), 0);
 }
-END_TEST
 
-START_TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
+TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
 {
     const struct task_needs first = task(1), second = task(2);
     scope(text_free) char *problem = NULL;
@@ -164,11 +161,10 @@ START_TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
     let_go(network);
     ck_assert_int_eq(down(one, 2), 0);
 }
-END_TEST
 
 /* ---- routes */
 
-START_TEST(routes_follow_the_map_and_those_of_others_stay)
+TEST(routes_follow_the_map_and_those_of_others_stay)
 {
     static const char routes[] = "ip route show root 10.64.0.0/20 | cut -d' ' -f1,3";
     const Network__Peer *own = grant();
@@ -190,9 +186,8 @@ START_TEST(routes_follow_the_map_and_those_of_others_stay)
     prints(routes, "10.64.8.0/22 192.0.2.8\n10.64.12.0/22 192.0.2.9\n");
     run_script("ip route flush proto 202", NULL);
 }
-END_TEST
 
-START_TEST(a_check_brings_back_what_others_have_removed)
+TEST(a_check_brings_back_what_others_have_removed)
 {
     static const char all[] = "ip route show table all proto 202; ip rule | sort; nft list tables";
     const Network__Peer *own = grant();
@@ -206,9 +201,8 @@ START_TEST(a_check_brings_back_what_others_have_removed)
     follow(own);
     prints(all, buffer_text(&before));
 }
-END_TEST
 
-START_TEST(a_task_keeps_its_address_once_the_callee_is_a_peers)
+TEST(a_task_keeps_its_address_once_the_callee_is_a_peers)
 {
     const Network__Peer *own = grant();
     const struct task_needs wish = task(1);
@@ -231,7 +225,6 @@ START_TEST(a_task_keeps_its_address_once_the_callee_is_a_peers)
     let_go(caller);
     ck_assert_int_eq(down(one, 1), 0);
 }
-END_TEST
 
 static int dial_neighbour(void *context)
 {
@@ -243,7 +236,7 @@ static int dial_neighbour(void *context)
     return connect(*fd, (const struct sockaddr *)&to, sizeof to);
 }
 
-START_TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
+TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
 {
     const struct timeval patience = {.tv_sec = PATIENCE_S};
     const Network__Peer *own = grant();
@@ -269,19 +262,17 @@ START_TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
     let_go(caller);
     ck_assert_int_eq(down(one, 1), 0);
 }
-END_TEST
 
-int main(void)
+static void set_up_all(void)
 {
-    TCase *tc = tcase_create("network_routes");
-
-    tcase_add_test(tc, tasks_wait_until_the_subnet_is_granted);
-    tcase_add_test(tc, tasks_do_not_wait_for_managers_of_the_first_release);
-    tcase_add_test(tc, tasks_do_not_wait_at_the_first_level);
-    tcase_add_test(tc, a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended);
-    tcase_add_test(tc, routes_follow_the_map_and_those_of_others_stay);
-    tcase_add_test(tc, a_check_brings_back_what_others_have_removed);
-    tcase_add_test(tc, a_task_keeps_its_address_once_the_callee_is_a_peers);
-    tcase_add_test(tc, a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine);
-    return run_networks_with(tc, "network_routes", begin, end);
+    set_up();
+    begin();
 }
+
+static void tear_down_all(void)
+{
+    end();
+    tear_down();
+}
+
+SUITE(.set_up = set_up_all, .tear_down = tear_down_all, .skip = networks_missing);

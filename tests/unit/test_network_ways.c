@@ -32,7 +32,7 @@ static const struct {
     {"others do", {"192.0.2.1", 24, NEVER}, {"198.51.100.1", 24, AUTO}, WAY_OTHERS},
 };
 
-START_TEST(both_ends_choose_alike)
+TEST(both_ends_choose_alike, .rows = ROWS(choices))
 {
     const Network__Peer *a = add_peer(choices[_i].a, FIRST_SUBNET);
     const Network__Peer *b = add_peer(choices[_i].b, SECOND_SUBNET);
@@ -40,9 +40,8 @@ START_TEST(both_ends_choose_alike)
     ck_assert_msg(way_between(a, b) == choices[_i].kind, "%s", choices[_i].why);
     ck_assert_msg(way_between(b, a) == choices[_i].kind, "%s", choices[_i].why);
 }
-END_TEST
 
-START_TEST(a_key_or_port_that_is_none_is_no_overlay)
+TEST(a_key_or_port_that_is_none_is_no_overlay)
 {
     const Network__Peer *a = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     Network__Peer *b = add_peer(at("198.51.100.1", 24), SECOND_SUBNET);
@@ -53,7 +52,6 @@ START_TEST(a_key_or_port_that_is_none_is_no_overlay)
     b->host->overlay_key.len--;
     ck_assert_int_eq(way_between(a, b), WAY_OTHERS);
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -68,7 +66,7 @@ static const struct {
     {"machines are in its subnet", {"10.64.7.9", 24, AUTO}, SECOND_SUBNET},
 };
 
-START_TEST(some_peers_get_no_way)
+TEST(some_peers_get_no_way, .rows = ROWS(needless))
 {
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     struct interface_address second = {0};
@@ -79,9 +77,8 @@ START_TEST(some_peers_get_no_way)
     ways_find(map, own, &(struct interface_addresses){&second, 1}, &ways);
     ck_assert_msg(ways.count == 0, "%s", needless[_i].why);
 }
-END_TEST
 
-START_TEST(networks_of_machines_are_no_subnets_of_tasks)
+TEST(networks_of_machines_are_no_subnets_of_tasks)
 {
     struct subnet_set set;
 
@@ -92,9 +89,8 @@ START_TEST(networks_of_machines_are_no_subnets_of_tasks)
     ck_assert(!subnet_set_has(&set, 0x0a63fc00) && !subnet_set_has(&set, 0x0a650000));
     ck_assert(subnet_set_has(&set, 0x0a460000) && !subnet_set_has(&set, 0x0a460400));
 }
-END_TEST
 
-START_TEST(without_a_way_back_tasks_are_masqueraded_unless_groups_would_be_deceived)
+TEST(without_a_way_back_tasks_are_masqueraded_unless_groups_would_be_deceived)
 {
     const Network__Peer *own = add_peer((struct peer_wish){"192.0.2.1", 24, NEVER}, FIRST_SUBNET);
     Network__Peer *with_groups;
@@ -111,7 +107,6 @@ START_TEST(without_a_way_back_tasks_are_masqueraded_unless_groups_would_be_decei
     ck_assert(way_keeps_sources(&ways.list[1]));
     ck_assert(way_keeps_sources(&ways.list[2]));
 }
-END_TEST
 
 static Network__Rule **all_pass(size_t *out_count)
 {
@@ -124,7 +119,7 @@ static Network__Rule **all_pass(size_t *out_count)
     return rules;
 }
 
-START_TEST(after_an_upgrade_tasks_call_machines_as_before)
+TEST(after_an_upgrade_tasks_call_machines_as_before)
 {
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     Network__Group *group = (Network__Group *)message_new(&network__group__descriptor);
@@ -143,9 +138,8 @@ START_TEST(after_an_upgrade_tasks_call_machines_as_before)
     ck_assert_uint_eq(ways.list[1].machine.count, 0);
     ck_assert_uint_eq(ways.list[2].machine.count, 1);
 }
-END_TEST
 
-START_TEST(the_overlay_takes_a_peers_subnet_and_addresses_alone)
+TEST(the_overlay_takes_a_peers_subnet_and_addresses_alone)
 {
     static const uint8_t key[OVERLAY_KEY_BYTES] = {1};
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
@@ -166,19 +160,5 @@ START_TEST(the_overlay_takes_a_peers_subnet_and_addresses_alone)
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "Endpoint = [2001:db8::1]:4514\n"));
     ck_assert_ptr_null(strstr(buffer_text(&text), "192.0.2.2"));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("network_ways");
-
-    tcase_add_checked_fixture(tc, peers_open, peers_close);
-    tcase_add_loop_test(tc, both_ends_choose_alike, 0, ROWS(choices));
-    tcase_add_test(tc, a_key_or_port_that_is_none_is_no_overlay);
-    tcase_add_loop_test(tc, some_peers_get_no_way, 0, ROWS(needless));
-    tcase_add_test(tc, networks_of_machines_are_no_subnets_of_tasks);
-    tcase_add_test(tc, without_a_way_back_tasks_are_masqueraded_unless_groups_would_be_deceived);
-    tcase_add_test(tc, after_an_upgrade_tasks_call_machines_as_before);
-    tcase_add_test(tc, the_overlay_takes_a_peers_subnet_and_addresses_alone);
-    return run_cases("network_ways", tc);
-}
+SUITE(.set_up = peers_open, .tear_down = peers_close);

@@ -18,7 +18,7 @@ static void expect(uint64_t version, const uint64_t *seqs, size_t count)
     free(found);
 }
 
-START_TEST(each_task_is_named_once_in_order)
+TEST(each_task_is_named_once_in_order)
 {
     pending_orders_begin(&news, 10);
     pending_orders_add(&news, 11, 7);
@@ -30,9 +30,8 @@ START_TEST(each_task_is_named_once_in_order)
     ck_assert_uint_eq(news.newest, 12);
     pending_orders_fini(&news);
 }
-END_TEST
 
-START_TEST(what_was_before_is_not_known)
+TEST(what_was_before_is_not_known)
 {
     uint64_t *found;
     size_t count;
@@ -45,9 +44,8 @@ START_TEST(what_was_before_is_not_known)
     expect(11, NULL, 0);
     pending_orders_fini(&news);
 }
-END_TEST
 
-START_TEST(what_was_heard_is_forgotten_and_the_rest_is_not)
+TEST(what_was_heard_is_forgotten_and_the_rest_is_not)
 {
     pending_orders_begin(&news, 0);
     for (uint64_t i = 1; i <= 5; i++)
@@ -59,9 +57,8 @@ START_TEST(what_was_heard_is_forgotten_and_the_rest_is_not)
     ck_assert_uint_eq(news.count, 2);
     pending_orders_fini(&news);
 }
-END_TEST
 
-START_TEST(who_does_not_listen_is_told_everything_later)
+TEST(who_does_not_listen_is_told_everything_later)
 {
     uint64_t *found;
     size_t count;
@@ -73,16 +70,4 @@ START_TEST(who_does_not_listen_is_told_everything_later)
     ck_assert(!pending_orders_after(&news, PENDING_ORDERS_MAX, &found, &count));
     ck_assert_uint_eq(news.newest, PENDING_ORDERS_MAX + 1);
     pending_orders_fini(&news);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("news");
-
-    tcase_add_test(tc, each_task_is_named_once_in_order);
-    tcase_add_test(tc, what_was_before_is_not_known);
-    tcase_add_test(tc, what_was_heard_is_forgotten_and_the_rest_is_not);
-    tcase_add_test(tc, who_does_not_listen_is_told_everything_later);
-    return run_cases("news", tc);
 }

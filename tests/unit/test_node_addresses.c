@@ -36,7 +36,7 @@ static const struct {
     {"web.example", 0, NULL},
 };
 
-START_TEST(a_place_has_an_address)
+TEST(a_place_has_an_address, .rows = ROWS(cases))
 {
     char address[NODE_ADDRESS_CHARS + 1] = "";
     bool is_valid = node_address_at(cases[_i].text, cases[_i].place, address);
@@ -45,9 +45,8 @@ START_TEST(a_place_has_an_address)
     ck_assert_int_eq(node_addresses_are_valid(cases[_i].text), is_valid);
     ck_assert_str_eq(address, is_valid ? cases[_i].address : "");
 }
-END_TEST
 
-START_TEST(one_address_may_be_shared)
+TEST(one_address_may_be_shared)
 {
     char address[NODE_ADDRESS_CHARS + 1];
 
@@ -56,24 +55,12 @@ START_TEST(one_address_may_be_shared)
     ck_assert(node_address_shared("10.0.0.5,10.0.0.7+127.0.0.1", address));
     ck_assert_str_eq(address, "127.0.0.1");
 }
-END_TEST
 
-START_TEST(no_text_has_no_address)
+TEST(no_text_has_no_address)
 {
     char address[NODE_ADDRESS_CHARS + 1];
 
     ck_assert(!node_addresses_are_valid(NULL));
     ck_assert(!node_address_at(NULL, 0, address));
     ck_assert(!node_address_shared(NULL, address));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("node addresses");
-
-    tcase_add_loop_test(tc, a_place_has_an_address, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, one_address_may_be_shared);
-    tcase_add_test(tc, no_text_has_no_address);
-    return run_cases("node_addresses", tc);
 }

@@ -63,7 +63,7 @@ static const struct row {
     {"10.1.2.3:4510", "a.example", "10.1.2.3", 4510, true},
 };
 
-START_TEST(an_address_is_allowed_by_what_names_it)
+TEST(an_address_is_allowed_by_what_names_it, .rows = ROWS(rows))
 {
     const struct row *row = &rows[_i];
     struct sockaddr_storage at = address_of(row->address, row->port);
@@ -74,26 +74,15 @@ START_TEST(an_address_is_allowed_by_what_names_it)
     ck_assert_msg(allowed_has(allowed, row->host, (const struct sockaddr *)&at) == row->fits,
                   "%s: %s at %s:%u", row->list, row->host, row->address, row->port);
 }
-END_TEST
 
 static const char *const malformed[] = {",",           "a b",         "10.0.0.0/33",
                                         "a.example:0", "a.example:x", "http://a.example",
                                         "*a.example",  "10.0.0.0/x"};
 
-START_TEST(a_malformed_list_is_refused)
+TEST(a_malformed_list_is_refused, .rows = ROWS(malformed))
 {
     struct allowed *allowed = NULL;
     scope(text_free) char *why = allowed_read(malformed[_i], own, 2, &allowed);
 
     ck_assert_msg(why && !allowed, "%s is taken", malformed[_i]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("allowed");
-
-    tcase_add_loop_test(tc, an_address_is_allowed_by_what_names_it, 0, ROWS(rows));
-    tcase_add_loop_test(tc, a_malformed_list_is_refused, 0, ROWS(malformed));
-    return run_cases("notify_allowed", tc);
 }

@@ -62,7 +62,7 @@ static const struct {
     {"eee", "gap under 1s", false, "no request was answered"},
 };
 
-START_TEST(what_is_in_doubt_counts_against_an_expectation)
+TEST(what_is_in_doubt_counts_against_an_expectation, .rows = ROWS(rows))
 {
     scope(text_free) char *text = mem_format("load web 1/s; expect web %s", rows[_i].expected);
     scope(scenario_free) struct scenario *scenario = NULL;
@@ -78,9 +78,8 @@ START_TEST(what_is_in_doubt_counts_against_an_expectation)
                   buffer_text(&found));
     tally_fini(&tally);
 }
-END_TEST
 
-START_TEST(a_span_has_the_requests_that_were_due_in_it)
+TEST(a_span_has_the_requests_that_were_due_in_it)
 {
     struct tally tally = tally_of("e.rlhhe.");
     const struct tally_sum sum = tally_sum(&tally, (struct tally_span){100000, 700000});
@@ -91,9 +90,8 @@ START_TEST(a_span_has_the_requests_that_were_due_in_it)
                            "fell behind, and sent 1 up to 300 ms late");
     tally_fini(&tally);
 }
-END_TEST
 
-START_TEST(only_acknowledged_writes_can_be_missing)
+TEST(only_acknowledged_writes_can_be_missing)
 {
     static const char keys[] = "\n400007\n\n1000\n7\n\n300007";
     struct tally tally = tally_of("..h..");
@@ -104,15 +102,4 @@ START_TEST(only_acknowledged_writes_can_be_missing)
     ck_assert_uint_eq(check.first_us, 100000);
     ck_assert_uint_eq(check.last_us, 300000);
     tally_fini(&tally);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *objective = tcase_create("objective");
-
-    tcase_add_loop_test(objective, what_is_in_doubt_counts_against_an_expectation, 0, ROWS(rows));
-    tcase_add_test(objective, a_span_has_the_requests_that_were_due_in_it);
-    tcase_add_test(objective, only_acknowledged_writes_can_be_missing);
-    return run_cases("objective", objective);
 }

@@ -62,7 +62,7 @@ static struct oci_choice *choose(const char *first, bool is_fixed, char **out_ch
     return choice;
 }
 
-START_TEST(what_works_is_taken_in_the_place_of_what_does_not)
+TEST(what_works_is_taken_in_the_place_of_what_does_not)
 {
     const char *installed[OCI_PROGRAMS];
     scope(text_free) char *told = NULL;
@@ -74,9 +74,8 @@ START_TEST(what_works_is_taken_in_the_place_of_what_does_not)
     ck_assert_ptr_null(oci_choice_problem(choice));
     oci_choice_close(choice);
 }
-END_TEST
 
-START_TEST(what_the_operator_wants_is_not_replaced)
+TEST(what_the_operator_wants_is_not_replaced)
 {
     scope(text_free) char *told = NULL;
     struct oci_choice *choice = choose(broken, true, &told);
@@ -87,9 +86,8 @@ START_TEST(what_the_operator_wants_is_not_replaced)
         strstr(oci_choice_problem(choice), "/broken starts no containers here: "));
     oci_choice_close(choice);
 }
-END_TEST
 
-START_TEST(it_may_be_closed_while_it_tries)
+TEST(it_may_be_closed_while_it_tries)
 {
     char *told = NULL;
     const struct oci_choice_config config = {
@@ -102,18 +100,14 @@ START_TEST(it_may_be_closed_while_it_tries)
     uv_run(&loop, UV_RUN_DEFAULT);
     ck_assert_ptr_null(told);
 }
-END_TEST
 
-int main(void)
+static const char *why_skipped(void)
 {
     const char *installed[OCI_PROGRAMS];
-    TCase *tc = tcase_create("oci_choice");
 
     if (geteuid() != 0 || oci_find(installed) == 0)
-        return 77; /* Nothing could be tried. */
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_works_is_taken_in_the_place_of_what_does_not);
-    tcase_add_test(tc, what_the_operator_wants_is_not_replaced);
-    tcase_add_test(tc, it_may_be_closed_while_it_tries);
-    return run_cases("worker", tc);
+        return "containers need root and an OCI runtime";
+    return NULL;
 }
+
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = why_skipped);

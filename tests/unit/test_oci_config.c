@@ -142,7 +142,7 @@ static void check_at(const json_t *json, const char *path, const char *value, co
     free(text);
 }
 
-START_TEST(swappiness_is_for_kernels_that_have_it)
+TEST(swappiness_is_for_kernels_that_have_it)
 {
     for (int has = 0; has < 2; has++) {
         json_t *json = config_with("{'memory':64,'linuxParameters':{'swappiness':0}}",
@@ -154,16 +154,14 @@ START_TEST(swappiness_is_for_kernels_that_have_it)
         json_decref(json);
     }
 }
-END_TEST
 
-START_TEST(a_definition_is_honoured)
+TEST(a_definition_is_honoured, .rows = ROWS(cases))
 {
     json_t *json = config_of(cases[_i].definition, 0);
 
     check_at(json, cases[_i].path, cases[_i].value, cases[_i].why);
     json_decref(json);
 }
-END_TEST
 
 /* ---- capabilities */
 
@@ -191,7 +189,7 @@ static bool has(const json_t *list, const char *text)
     return false;
 }
 
-START_TEST(capabilities_are_docker_s_and_what_is_added_and_dropped)
+TEST(capabilities_are_docker_s_and_what_is_added_and_dropped, .rows = ROWS(rights))
 {
     json_t *json = config_of(rights[_i].definition, 0);
     const json_t *list = at(json, "process.capabilities.effective");
@@ -201,9 +199,8 @@ START_TEST(capabilities_are_docker_s_and_what_is_added_and_dropped)
     ck_assert(!has(list, rights[_i].without));
     json_decref(json);
 }
-END_TEST
 
-START_TEST(another_user_than_root_has_none)
+TEST(another_user_than_root_has_none)
 {
     json_t *json = config_of("{'linuxParameters':{'capabilities':{'add':['ALL']}}}", 7);
 
@@ -211,9 +208,8 @@ START_TEST(another_user_than_root_has_none)
     check_at(json, "process.capabilities.permitted", "[]", "permitted");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(users_of_its_own_are_ids_of_the_machine_from_the_first_on)
+TEST(users_of_its_own_are_ids_of_the_machine_from_the_first_on)
 {
     json_t *own = config_with("{}", (struct oci_config){.user_namespace = "/u", .first_id = 65536});
     json_t *shared = config_of("{}", 0);
@@ -226,9 +222,8 @@ START_TEST(users_of_its_own_are_ids_of_the_machine_from_the_first_on)
     json_decref(own);
     json_decref(shared);
 }
-END_TEST
 
-START_TEST(processes_and_memory_are_its_own_the_task_s_or_the_machine_s)
+TEST(processes_and_memory_are_its_own_the_task_s_or_the_machine_s)
 {
     json_t *own = config_of("{}", 0);
     json_t *task =
@@ -249,9 +244,8 @@ START_TEST(processes_and_memory_are_its_own_the_task_s_or_the_machine_s)
     json_decref(task);
     json_decref(machine);
 }
-END_TEST
 
-START_TEST(where_processes_are_shared_one_that_reaps_is_told_to)
+TEST(where_processes_are_shared_one_that_reaps_is_told_to)
 {
     json_t *json = config_with("{'linuxParameters':{'initProcessEnabled':true}}",
                                (struct oci_config){.pid_namespace = "/p"});
@@ -260,9 +254,8 @@ START_TEST(where_processes_are_shared_one_that_reaps_is_told_to)
              "shared");
     json_decref(json);
 }
-END_TEST
 
-START_TEST(system_calls_are_allowed_by_capability_and_processor)
+TEST(system_calls_are_allowed_by_capability_and_processor)
 {
     json_t *plain = config_of("{}", 0);
     json_t *strong = config_of("{'linuxParameters':{'capabilities':{'add':['SYS_ADMIN']}}}", 0);
@@ -276,21 +269,4 @@ START_TEST(system_calls_are_allowed_by_capability_and_processor)
     check_at(plain, "linux.seccomp.defaultErrnoRet", "38", "unknown ones are not there");
     json_decref(plain);
     json_decref(strong);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("oci_config");
-
-    tcase_add_loop_test(tc, a_definition_is_honoured, 0, sizeof cases / sizeof *cases);
-    tcase_add_loop_test(tc, capabilities_are_docker_s_and_what_is_added_and_dropped, 0,
-                        sizeof rights / sizeof *rights);
-    tcase_add_test(tc, another_user_than_root_has_none);
-    tcase_add_test(tc, users_of_its_own_are_ids_of_the_machine_from_the_first_on);
-    tcase_add_test(tc, processes_and_memory_are_its_own_the_task_s_or_the_machine_s);
-    tcase_add_test(tc, where_processes_are_shared_one_that_reaps_is_told_to);
-    tcase_add_test(tc, system_calls_are_allowed_by_capability_and_processor);
-    tcase_add_test(tc, swappiness_is_for_kernels_that_have_it);
-    return run_cases("oci_config", tc);
 }

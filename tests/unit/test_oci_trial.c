@@ -54,7 +54,7 @@ static void check_nothing_left(const char *but)
     closedir(folder);
 }
 
-START_TEST(a_program_of_nothing_ends_with_nothing)
+TEST(a_program_of_nothing_ends_with_nothing)
 {
     scope(text_free) char *path = mem_format("%s/program", world);
     int status;
@@ -70,9 +70,8 @@ START_TEST(a_program_of_nothing_ends_with_nothing)
     ck_assert_int_eq(waitpid(pid, &status, 0), pid);
     ck_assert_int_eq(status, 0);
 }
-END_TEST
 
-START_TEST(a_runtime_that_works_is_found_to_do_so)
+TEST(a_runtime_that_works_is_found_to_do_so, .only_if = are_containers_possible)
 {
     const char *installed[OCI_PROGRAMS];
     scope(text_free) char *later = mem_format("%s/not/there/yet", world);
@@ -83,9 +82,8 @@ START_TEST(a_runtime_that_works_is_found_to_do_so)
     ck_assert_msg(!problem, "%s", problem);
     check_nothing_left(NULL);
 }
-END_TEST
 
-START_TEST(the_directory_may_be_told_from_here)
+TEST(the_directory_may_be_told_from_here, .only_if = are_containers_possible)
 {
     const char *installed[OCI_PROGRAMS];
     scope(text_free) char *here = get_current_dir_name();
@@ -98,7 +96,6 @@ START_TEST(the_directory_may_be_told_from_here)
     ck_assert_msg(!problem, "%s", problem);
     check_nothing_left(NULL);
 }
-END_TEST
 
 static const struct {
     const char *script, *said;
@@ -109,7 +106,7 @@ static const struct {
     {"echo \"{\\\"msg\\\":\\\"$_LIBCONTAINER_STATEDIR\\\"}\" >log; exit 1", "/containers/trial"},
 };
 
-START_TEST(one_that_does_not_is_quoted)
+TEST(one_that_does_not_is_quoted, .rows = ROWS(failures), .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime(failures[_i].script);
     scope(text_free) char *problem = oci_trial_run(world, oci, -1);
@@ -117,9 +114,8 @@ START_TEST(one_that_does_not_is_quoted)
     ck_assert_msg(problem && strstr(problem, failures[_i].said), "%s", problem ? problem : "?");
     check_nothing_left("runtime");
 }
-END_TEST
 
-START_TEST(what_a_killed_trial_left_goes_with_the_next)
+TEST(what_a_killed_trial_left_goes_with_the_next, .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime("exit 1");
     scope(text_free) char *old = mem_format("%s/.trial-abcdef", world);
@@ -132,10 +128,9 @@ START_TEST(what_a_killed_trial_left_goes_with_the_next)
     ck_assert_int_lt(access(old, F_OK), 0);
     ck_assert_int_eq(access(young, F_OK), 0);
 }
-END_TEST
 
 /* In /tmp, say: what is in it would be obeyed. */
-START_TEST(what_a_stranger_made_to_look_like_one_stays)
+TEST(what_a_stranger_made_to_look_like_one_stays, .only_if = are_containers_possible)
 {
     scope(text_free) char *oci = make_runtime("exit 1");
     scope(text_free) char *his = mem_format("%s/.trial-abcdef", world);
@@ -150,9 +145,8 @@ START_TEST(what_a_stranger_made_to_look_like_one_stays)
     ck_assert_int_eq(access(his, F_OK), 0);
     ck_assert_int_eq(access(link, F_OK), 0);
 }
-END_TEST
 
-START_TEST(the_second_is_taken_if_the_first_fails)
+TEST(the_second_is_taken_if_the_first_fails, .only_if = are_containers_possible)
 {
     const char *installed[OCI_PROGRAMS];
     scope(text_free) char *oci = make_runtime("exit 1");
@@ -165,7 +159,6 @@ START_TEST(the_second_is_taken_if_the_first_fails)
     ck_assert_uint_eq(oci_trial_first(world, (const char *[]){installed[0], oci}, 2, -1, &none), 0);
     ck_assert_ptr_null(none);
 }
-END_TEST
 
 static bool are_containers_possible(void)
 {
@@ -174,19 +167,4 @@ static bool are_containers_possible(void)
     return geteuid() == 0 && oci_find(installed) > 0;
 }
 
-int main(void)
-{
-    TCase *tc = tcase_create("oci_trial");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_program_of_nothing_ends_with_nothing);
-    if (are_containers_possible()) {
-        tcase_add_test(tc, a_runtime_that_works_is_found_to_do_so);
-        tcase_add_test(tc, the_directory_may_be_told_from_here);
-        tcase_add_loop_test(tc, one_that_does_not_is_quoted, 0, sizeof failures / sizeof *failures);
-        tcase_add_test(tc, the_second_is_taken_if_the_first_fails);
-        tcase_add_test(tc, what_a_killed_trial_left_goes_with_the_next);
-        tcase_add_test(tc, what_a_stranger_made_to_look_like_one_stays);
-    }
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -53,7 +53,7 @@ static const struct {
     {"77:www", 77, 34, 0, "/"},
 };
 
-START_TEST(users_and_groups_are_those_of_the_image)
+TEST(users_and_groups_are_those_of_the_image, .rows = ROWS(users))
 {
     struct oci_user user = {0};
     char *problem = oci_user_find(root, users[_i].text, &user);
@@ -67,9 +67,8 @@ START_TEST(users_and_groups_are_those_of_the_image)
         ck_assert_uint_eq(user.groups[0], 50);
     oci_user_fini(&user);
 }
-END_TEST
 
-START_TEST(who_is_not_there_is_named)
+TEST(who_is_not_there_is_named)
 {
     static const char *const unknown[] = {"daemon", "www:daemon"};
     struct oci_user user = {0};
@@ -82,10 +81,9 @@ START_TEST(who_is_not_there_is_named)
         free(problem);
     }
 }
-END_TEST
 
 /* This machine knows a user `daemon`. */
-START_TEST(a_link_leads_to_no_file_of_this_machine)
+TEST(a_link_leads_to_no_file_of_this_machine)
 {
     struct oci_user user = {0};
     char path[64], *problem;
@@ -97,16 +95,5 @@ START_TEST(a_link_leads_to_no_file_of_this_machine)
     ck_assert_ptr_nonnull(problem);
     free(problem);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("oci_user");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, users_and_groups_are_those_of_the_image, 0,
-                        sizeof users / sizeof *users);
-    tcase_add_test(tc, who_is_not_there_is_named);
-    tcase_add_test(tc, a_link_leads_to_no_file_of_this_machine);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -15,7 +15,7 @@ enum { LINE_CHARS = 200, NAMED_MOST = 40 };
 
 static struct operation_targets targets;
 
-START_TEST(each_is_found_by_its_name_and_by_what_clients_send)
+TEST(each_is_found_by_its_name_and_by_what_clients_send)
 {
     const struct operation *operation;
     size_t i = 0;
@@ -43,11 +43,10 @@ START_TEST(each_is_found_by_its_name_and_by_what_clients_send)
     }
     ck_assert_uint_eq(operation_count(), i);
 }
-END_TEST
 
 #define ECS_PATH "/service/AmazonEC2ContainerServiceV20141113/operation/"
 
-START_TEST(a_path_has_four_segments)
+TEST(a_path_has_four_segments)
 {
     static const char *const wrong[] = {"",
                                         "/",
@@ -70,9 +69,8 @@ START_TEST(a_path_has_four_segments)
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
         ck_assert_ptr_null(operation_of_path(&targets, wrong[i], true));
 }
-END_TEST
 
-START_TEST(what_is_not_served_is_not_found)
+TEST(what_is_not_served_is_not_found)
 {
     ck_assert_ptr_null(operation_named(""));
     ck_assert_ptr_null(operation_named("GetSecretValue"));
@@ -82,9 +80,8 @@ START_TEST(what_is_not_served_is_not_found)
     ck_assert_ptr_null(operation_of_target(&targets, "Cais.ListManagers", false));
     ck_assert_ptr_null(operation_of_target(&targets, "DynamoDB_20120810.ListTables", true));
 }
-END_TEST
 
-START_TEST(an_api_has_its_own_names_of_errors)
+TEST(an_api_has_its_own_names_of_errors)
 {
     const Command__ErrorCode code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
 
@@ -94,9 +91,8 @@ START_TEST(an_api_has_its_own_names_of_errors)
                      "ValidationException");
     ck_assert_str_eq(operation_error(NULL, code), "InvalidParameterException");
 }
-END_TEST
 
-START_TEST(clients_of_forms_may_have_other_codes)
+TEST(clients_of_forms_may_have_other_codes)
 {
     static const struct query_error codes[] = {
         {"QueueDoesNotExist", "AWS.SimpleQueueService.NonExistentQueue"}};
@@ -107,7 +103,6 @@ START_TEST(clients_of_forms_may_have_other_codes)
     ck_assert_str_eq(operation_query_error(&operation, "OverLimit"), "OverLimit");
     ck_assert_str_eq(operation_query_error(NULL, "QueueDoesNotExist"), "QueueDoesNotExist");
 }
-END_TEST
 
 /* ---- docs/operations.md, by the rows and what AWS's models have */
 
@@ -212,7 +207,7 @@ static char *read_document(void)
     return (char *)out.base;
 }
 
-START_TEST(the_document_has_them_all)
+TEST(the_document_has_them_all)
 {
     char *expected = make_document(), *found = read_document();
 
@@ -230,9 +225,8 @@ START_TEST(the_document_has_them_all)
     free(expected);
     free(found);
 }
-END_TEST
 
-START_TEST(a_request_names_the_first_operation_that_takes_it)
+TEST(a_request_names_the_first_operation_that_takes_it)
 {
     const struct operation *operation;
 
@@ -245,9 +239,8 @@ START_TEST(a_request_names_the_first_operation_that_takes_it)
     }
     ck_assert_ptr_null(operation_of_request(&command__command__descriptor));
 }
-END_TEST
 
-START_TEST(a_task_gets_tags_by_a_list_or_by_inheritance)
+TEST(a_task_gets_tags_by_a_list_or_by_inheritance)
 {
     const struct operation *run_task = operation_named("RunTask");
     Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
@@ -262,20 +255,10 @@ START_TEST(a_task_gets_tags_by_a_list_or_by_inheritance)
     request.propagate_tags = ECS__PROPAGATE_TAGS__VALUE__TASK_DEFINITION;
     ck_assert(operation_changes_tags(run_task, &request.base));
 }
-END_TEST
 
-int main(void)
+static void prepare(void)
 {
-    TCase *tc = tcase_create("operation");
-
     operation_targets_init(&targets);
-    tcase_add_test(tc, each_is_found_by_its_name_and_by_what_clients_send);
-    tcase_add_test(tc, a_request_names_the_first_operation_that_takes_it);
-    tcase_add_test(tc, a_path_has_four_segments);
-    tcase_add_test(tc, what_is_not_served_is_not_found);
-    tcase_add_test(tc, an_api_has_its_own_names_of_errors);
-    tcase_add_test(tc, clients_of_forms_may_have_other_codes);
-    tcase_add_test(tc, a_task_gets_tags_by_a_list_or_by_inheritance);
-    tcase_add_test(tc, the_document_has_them_all);
-    return run_cases("manager", tc);
 }
+
+SUITE(.prepare = prepare);

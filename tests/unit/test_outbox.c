@@ -149,7 +149,7 @@ static void close_topic(void)
 
 /* ---- stories */
 
-START_TEST(each_gets_what_it_wants_and_the_message_goes)
+TEST(each_gets_what_it_wants_and_the_message_goes)
 {
     struct delivery none;
 
@@ -163,9 +163,8 @@ START_TEST(each_gets_what_it_wants_and_the_message_goes)
     ck_assert_uint_eq(messages_left(), 0); /* Also the questions, which were answered by then. */
     ck_assert(outbox_is_empty(outbox));
 }
-END_TEST
 
-START_TEST(a_dead_receiver_holds_up_no_other)
+TEST(a_dead_receiver_holds_up_no_other)
 {
     struct delivery hung, none;
 
@@ -187,9 +186,8 @@ START_TEST(a_dead_receiver_holds_up_no_other)
     tell();
     ck_assert_uint_eq(messages_left(), 0);
 }
-END_TEST
 
-START_TEST(the_next_leader_repeats_only_what_was_not_done)
+TEST(the_next_leader_repeats_only_what_was_not_done)
 {
     struct delivery none;
 
@@ -209,9 +207,8 @@ START_TEST(the_next_leader_repeats_only_what_was_not_done)
     tell();
     ck_assert_uint_eq(messages_left(), 0);
 }
-END_TEST
 
-START_TEST(after_its_last_repeat_a_message_is_given_up)
+TEST(after_its_last_repeat_a_message_is_given_up)
 {
     struct delivery delivery;
 
@@ -227,9 +224,8 @@ START_TEST(after_its_last_repeat_a_message_is_given_up)
     tell();
     ck_assert_uint_eq(messages_left(), 0);
 }
-END_TEST
 
-START_TEST(who_subscribes_later_does_not_get_older_messages)
+TEST(who_subscribes_later_does_not_get_older_messages)
 {
     struct delivery none;
 
@@ -243,9 +239,8 @@ START_TEST(who_subscribes_later_does_not_get_older_messages)
     send_and_end("a:two", DELIVERY_DONE);
     ck_assert_str_eq(next(&none), "");
 }
-END_TEST
 
-START_TEST(what_waits_for_nobody_goes)
+TEST(what_waits_for_nobody_goes)
 {
     Sns__DeleteTopicRequest request = SNS__DELETE_TOPIC_REQUEST__INIT;
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
@@ -264,9 +259,8 @@ START_TEST(what_waits_for_nobody_goes)
     tell();
     ck_assert_uint_eq(messages_left(), 0);
 }
-END_TEST
 
-START_TEST(what_is_too_old_is_given_up)
+TEST(what_is_too_old_is_given_up)
 {
     struct delivery none;
 
@@ -284,9 +278,8 @@ START_TEST(what_is_too_old_is_given_up)
     tell();
     ck_assert_uint_eq(messages_left(), 0);
 }
-END_TEST
 
-START_TEST(a_topic_may_have_its_share_of_waiting_messages)
+TEST(a_topic_may_have_its_share_of_waiting_messages)
 {
     scope(text_free) char *large = mem_zeroed(1, LIMIT_TOPIC_MESSAGE_BYTES);
     Sns__PublishRequest request = SNS__PUBLISH_REQUEST__INIT;
@@ -310,20 +303,5 @@ START_TEST(a_topic_may_have_its_share_of_waiting_messages)
     ck_assert_uint_eq(taken,
                       LIMIT_TOPIC_MESSAGES_BYTES / TOPIC_SHARE / LIMIT_TOPIC_MESSAGE_BYTES - 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("outbox");
-
-    tcase_add_checked_fixture(tc, open_topic, close_topic);
-    tcase_add_test(tc, each_gets_what_it_wants_and_the_message_goes);
-    tcase_add_test(tc, a_dead_receiver_holds_up_no_other);
-    tcase_add_test(tc, the_next_leader_repeats_only_what_was_not_done);
-    tcase_add_test(tc, after_its_last_repeat_a_message_is_given_up);
-    tcase_add_test(tc, who_subscribes_later_does_not_get_older_messages);
-    tcase_add_test(tc, what_waits_for_nobody_goes);
-    tcase_add_test(tc, what_is_too_old_is_given_up);
-    tcase_add_test(tc, a_topic_may_have_its_share_of_waiting_messages);
-    return run_cases("outbox", tc);
-}
+SUITE(.set_up = open_topic, .tear_down = close_topic);

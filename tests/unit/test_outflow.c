@@ -17,16 +17,15 @@ static void write_text(const char *text)
     chunks_append(&outflow.waiting, (struct bytes){text, strlen(text)});
 }
 
-START_TEST(the_owner_s_bytes_wait_until_they_may_leave)
+TEST(the_owner_s_bytes_wait_until_they_may_leave)
 {
     ck_assert(!outflow_has(&outflow, NULL, true));
     write_text("early");
     ck_assert(!outflow_has(&outflow, NULL, false));
     ck_assert(outflow_has(&outflow, NULL, true));
 }
-END_TEST
 
-START_TEST(what_is_with_the_kernel_counts_until_it_has_left)
+TEST(what_is_with_the_kernel_counts_until_it_has_left)
 {
     write_text("first");
     ck_assert_int_eq(outflow_begin(&outflow, NULL, true), 0);
@@ -39,14 +38,5 @@ START_TEST(what_is_with_the_kernel_counts_until_it_has_left)
     ck_assert_uint_eq(outflow.sending.bytes, 4);
     ck_assert_uint_eq(outflow.waiting.bytes, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("outflow");
-
-    tcase_add_checked_fixture(tc, NULL, tear_down);
-    tcase_add_test(tc, the_owner_s_bytes_wait_until_they_may_leave);
-    tcase_add_test(tc, what_is_with_the_kernel_counts_until_it_has_left);
-    return run_cases("net", tc);
-}
+SUITE(.tear_down = tear_down);

@@ -98,7 +98,7 @@ static bool has_tables(void)
 
 /* ---- effects */
 
-START_TEST(an_open_connection_is_delayed)
+TEST(an_open_connection_is_delayed, .rows = 4)
 {
     struct pair pair = pair_open(_i & 1 ? SOCK_DGRAM : SOCK_STREAM, _i & 2 ? FAR_6 : FAR, "80");
     struct packets_rule both[] = {{PACKETS_IN, .effect = {.delay_us = DELAY_US}},
@@ -112,9 +112,8 @@ START_TEST(an_open_connection_is_delayed)
     ck_assert_int_eq(packets_set(packets, both, 2), 0);
     ck_assert_uint_ge(round_trip_us(pair), 2 * (uint64_t)DELAY_US);
 }
-END_TEST
 
-START_TEST(the_delays_of_two_owners_add_up)
+TEST(the_delays_of_two_owners_add_up)
 {
     struct packets_rule rule = {PACKETS_OUT, .effect = {.delay_us = DELAY_US}};
     struct pair pair = pair_open(SOCK_STREAM, FAR, "80");
@@ -125,10 +124,9 @@ START_TEST(the_delays_of_two_owners_add_up)
     ck_assert_int_eq(packets_set(packets, &rule, 1), 0);
     ck_assert_uint_ge(round_trip_us(pair), 2 * (uint64_t)DELAY_US);
 }
-END_TEST
 
 /* Packets that waited on their way out would stop TCP after three. */
-START_TEST(a_delay_does_not_hold_back_a_window_of_tcp)
+TEST(a_delay_does_not_hold_back_a_window_of_tcp)
 {
     struct pair pair = pair_open(SOCK_STREAM, FAR, "80");
     char window[8000] = {0};
@@ -137,9 +135,8 @@ START_TEST(a_delay_does_not_hold_back_a_window_of_tcp)
     ck_assert_int_eq(send(pair.caller, window, sizeof window, 0), sizeof window);
     ck_assert_int_eq(recv(pair.callee, window, sizeof window, MSG_WAITALL), sizeof window);
 }
-END_TEST
 
-START_TEST(jitter_keeps_the_order)
+TEST(jitter_keeps_the_order)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
     uint64_t began_ns;
@@ -152,9 +149,8 @@ START_TEST(jitter_keeps_the_order)
         ck_assert_uint_eq(hear(pair.caller), i);
     ck_assert_uint_ge(since_us(began_ns), DELAY_US * 3 / 2);
 }
-END_TEST
 
-START_TEST(a_share_is_lost_and_the_sender_is_not_told)
+TEST(a_share_is_lost_and_the_sender_is_not_told)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
     struct packets_counts counts;
@@ -168,9 +164,8 @@ START_TEST(a_share_is_lost_and_the_sender_is_not_told)
         hear(pair.callee);
     ck_assert(!is_readable(pair.callee, 0));
 }
-END_TEST
 
-START_TEST(bandwidth_is_limited)
+TEST(bandwidth_is_limited, .rows = 2)
 {
     struct pair pair = pair_open(SOCK_STREAM, FAR, "80");
     char bytes[20000] = {0};
@@ -183,9 +178,8 @@ START_TEST(bandwidth_is_limited)
                      sizeof bytes);
     ck_assert_uint_ge(since_us(began_ns), 100000);
 }
-END_TEST
 
-START_TEST(what_a_slow_line_has_no_room_for_is_counted)
+TEST(what_a_slow_line_has_no_room_for_is_counted)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
 
@@ -194,7 +188,6 @@ START_TEST(what_a_slow_line_has_no_room_for_is_counted)
         say(pair.callee, i);
     ck_assert_uint_eq(counts_at(84).overflow, 84);
 }
-END_TEST
 
 /* ---- which packets */
 
@@ -223,7 +216,7 @@ static const struct {
     {NEAR, .match.caller = PACKETS_PEER_CALLS, .is_hit = true},
 };
 
-START_TEST(cuts_and_resets_hit_what_their_rule_matches)
+TEST(cuts_and_resets_hit_what_their_rule_matches, .rows = ROWS(matches))
 {
     struct packets_rule rule = {.match = matches[_i].match, .effect = cut};
     struct packets_rule rules[2];
@@ -256,10 +249,9 @@ START_TEST(cuts_and_resets_hit_what_their_rule_matches)
     ck_assert_int_eq(recv(is_called ? pair.caller : pair.callee, &count, 1, 0), -1);
     ck_assert_int_eq(errno, ECONNRESET);
 }
-END_TEST
 
 /* So many take several transactions. */
-START_TEST(the_first_of_many_rules_that_matches_counts)
+TEST(the_first_of_many_rules_that_matches_counts)
 {
     struct pair spared = pair_open(SOCK_DGRAM, FAR, "2000"),
                 hit = pair_open(SOCK_DGRAM, FAR, "2001");
@@ -274,9 +266,8 @@ START_TEST(the_first_of_many_rules_that_matches_counts)
     say(hit.caller, 1);
     ck_assert_uint_eq(counts_at(1).lost, 1);
 }
-END_TEST
 
-START_TEST(rules_that_are_refused_leave_the_old_ones)
+TEST(rules_that_are_refused_leave_the_old_ones)
 {
     struct packets_rule rules[PACKETS_LANES_MAX + 1] = {0};
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
@@ -288,9 +279,8 @@ START_TEST(rules_that_are_refused_leave_the_old_ones)
     ck_assert_uint_ge(round_trip_us(pair), DELAY_US);
     ck_assert_int_eq(packets_set(packets, rules, 1), 0);
 }
-END_TEST
 
-START_TEST(what_is_no_block_is_refused)
+TEST(what_is_no_block_is_refused)
 {
     static const char *const texts[] = {
         "",         "/8",     "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1",
@@ -300,11 +290,10 @@ START_TEST(what_is_no_block_is_refused)
     for (int i = 0; i < ROWS(texts); i++)
         ck_assert_msg(!packets_block_parse(texts[i], &block), "%s", texts[i]);
 }
-END_TEST
 
 /* ---- the end */
 
-START_TEST(closing_lets_go_what_waits_and_leaves_nothing)
+TEST(closing_lets_go_what_waits_and_leaves_nothing)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
 
@@ -316,9 +305,8 @@ START_TEST(closing_lets_go_what_waits_and_leaves_nothing)
     ck_assert_uint_eq(hear(pair.callee), 1);
     ck_assert(!has_tables());
 }
-END_TEST
 
-START_TEST(an_owner_that_is_killed_leaves_nothing)
+TEST(an_owner_that_is_killed_leaves_nothing)
 {
     struct pair pair = pair_open(SOCK_DGRAM, FAR, "80");
     int status;
@@ -337,9 +325,8 @@ START_TEST(an_owner_that_is_killed_leaves_nothing)
     ck_assert(!has_tables());
     round_trip_us(pair);
 }
-END_TEST
 
-START_TEST(a_namespace_that_is_gone_is_told_apart)
+TEST(a_namespace_that_is_gone_is_told_apart)
 {
     struct packets *other;
 
@@ -347,31 +334,5 @@ START_TEST(a_namespace_that_is_gone_is_told_apart)
     ck_assert_int_eq(packets_open(&(struct packets_config){.space = FAR_SPACE}, &other), -ESRCH);
     ck_assert_int_eq(packets_open(&(struct packets_config){.space = "/run/no"}, &other), -ESRCH);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc;
-
-    if (geteuid() != 0) {
-        puts("skipped: network namespaces need root");
-        return 77;
-    }
-    tc = tcase_create("packets");
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, an_open_connection_is_delayed, 0, 4);
-    tcase_add_test(tc, the_delays_of_two_owners_add_up);
-    tcase_add_test(tc, a_delay_does_not_hold_back_a_window_of_tcp);
-    tcase_add_test(tc, jitter_keeps_the_order);
-    tcase_add_test(tc, a_share_is_lost_and_the_sender_is_not_told);
-    tcase_add_loop_test(tc, bandwidth_is_limited, 0, 2);
-    tcase_add_test(tc, what_a_slow_line_has_no_room_for_is_counted);
-    tcase_add_loop_test(tc, cuts_and_resets_hit_what_their_rule_matches, 0, ROWS(matches));
-    tcase_add_test(tc, the_first_of_many_rules_that_matches_counts);
-    tcase_add_test(tc, rules_that_are_refused_leave_the_old_ones);
-    tcase_add_test(tc, what_is_no_block_is_refused);
-    tcase_add_test(tc, closing_lets_go_what_waits_and_leaves_nothing);
-    tcase_add_test(tc, an_owner_that_is_killed_leaves_nothing);
-    tcase_add_test(tc, a_namespace_that_is_gone_is_told_apart);
-    return run_cases("packets", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down, .skip = unit_needs_root);

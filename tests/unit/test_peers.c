@@ -232,7 +232,7 @@ static void tear_down(void)
     loop_tear_down();
 }
 
-START_TEST(frames_arrive_in_order_both_ways)
+TEST(frames_arrive_in_order_both_ways)
 {
     side_open(1);
     loop_until(heard_after_a_ping(0));
@@ -247,9 +247,8 @@ START_TEST(frames_arrive_in_order_both_ways)
             ck_assert(sides[i].got[at] == 0 || sides[i].got[at] == sides[i].got[at - 1] + 1);
     }
 }
-END_TEST
 
-START_TEST(whoever_does_not_greet_as_one_of_us_is_cut_off)
+TEST(whoever_does_not_greet_as_one_of_us_is_cut_off)
 {
     static const struct {
         const char *why;
@@ -275,9 +274,8 @@ START_TEST(whoever_does_not_greet_as_one_of_us_is_cut_off)
         ck_assert_uint_eq(sides[0].count, 0);
     }
 }
-END_TEST
 
-START_TEST(a_frame_before_the_greeting_or_in_anothers_name_ends_the_connection)
+TEST(a_frame_before_the_greeting_or_in_anothers_name_ends_the_connection)
 {
     scope(buffer_fini) struct buffer early = {0};
     scope(buffer_fini) struct buffer other = {0};
@@ -291,9 +289,8 @@ START_TEST(a_frame_before_the_greeting_or_in_anothers_name_ends_the_connection)
     loop_until(strangers[1].ended == 1);
     ck_assert_uint_eq(sides[0].count, 0);
 }
-END_TEST
 
-START_TEST(garbage_and_oversized_frames_end_the_connection)
+TEST(garbage_and_oversized_frames_end_the_connection)
 {
     static const uint8_t garbage[] = {0, 0, 0, 4, 0xff, 0xff, 0xff, 0xff};
     uint8_t oversized[4];
@@ -304,9 +301,8 @@ START_TEST(garbage_and_oversized_frames_end_the_connection)
     stranger_dial(&strangers[1], (struct bytes){oversized, sizeof oversized});
     loop_until(strangers[1].ended == 1);
 }
-END_TEST
 
-START_TEST(a_newer_connection_replaces_the_older)
+TEST(a_newer_connection_replaces_the_older)
 {
     scope(buffer_fini) struct buffer first = {0};
     scope(buffer_fini) struct buffer second = {0};
@@ -321,9 +317,8 @@ START_TEST(a_newer_connection_replaces_the_older)
     loop_until(sides[0].count == 2 && strangers[0].ended == 1);
     ck_assert_int_eq(strangers[1].ended, 0);
 }
-END_TEST
 
-START_TEST(a_peer_that_is_gone_is_told_and_found_again_when_it_returns)
+TEST(a_peer_that_is_gone_is_told_and_found_again_when_it_returns)
 {
     side_open(1);
     loop_until(heard_after_a_ping(0));
@@ -334,7 +329,6 @@ START_TEST(a_peer_that_is_gone_is_told_and_found_again_when_it_returns)
     side_open(1);
     loop_until(heard_after_a_ping(0));
 }
-END_TEST
 
 static void passed(uv_timer_t *timer)
 {
@@ -363,7 +357,7 @@ static bool is_dialled_at_once(struct stranger *stranger)
 }
 
 /* For the loop may have been held up. */
-START_TEST(a_peer_that_speaks_up_again_is_dialled_at_once)
+TEST(a_peer_that_speaks_up_again_is_dialled_at_once)
 {
     bool was = false;
 
@@ -372,9 +366,8 @@ START_TEST(a_peer_that_speaks_up_again_is_dialled_at_once)
         was = is_dialled_at_once(&strangers[i]);
     ck_assert(was);
 }
-END_TEST
 
-START_TEST(those_who_connect_and_say_nothing_keep_no_peer_out)
+TEST(those_who_connect_and_say_nothing_keep_no_peer_out)
 {
     for (size_t i = 0; i < STRANGERS; i++)
         stranger_dial(&strangers[i], (struct bytes){0});
@@ -382,9 +375,8 @@ START_TEST(those_who_connect_and_say_nothing_keep_no_peer_out)
     side_open(1);
     loop_until(heard_after_a_ping(1));
 }
-END_TEST
 
-START_TEST(who_is_set_is_dialled_and_who_is_not_is_no_longer_heard)
+TEST(who_is_set_is_dialled_and_who_is_not_is_no_longer_heard)
 {
     side_open(1);
     loop_until(heard_after_a_ping(0));
@@ -402,9 +394,8 @@ START_TEST(who_is_set_is_dialled_and_who_is_not_is_no_longer_heard)
     ck_assert_uint_eq(sides[1].got[0], 0);
     ck_assert_int_eq(sides[1].goodbyes, 0); /* Nobody was certain. */
 }
-END_TEST
 
-START_TEST(who_was_removed_for_certain_is_told)
+TEST(who_was_removed_for_certain_is_told)
 {
     side_open(1);
     loop_until(heard_after_a_ping(1));
@@ -412,9 +403,8 @@ START_TEST(who_was_removed_for_certain_is_told)
     peers_set(sides[0].peers, members, 1);
     loop_until(sides[1].goodbyes > 0);
 }
-END_TEST
 
-START_TEST(a_member_that_moved_is_dialled_where_it_is_now)
+TEST(a_member_that_moved_is_dialled_where_it_is_now)
 {
     struct member moved[PEERS];
 
@@ -427,9 +417,8 @@ START_TEST(a_member_that_moved_is_dialled_where_it_is_now)
     peers_set(sides[0].peers, members, PEERS);
     loop_until(heard_after_a_ping(0));
 }
-END_TEST
 
-START_TEST(a_member_may_have_a_name_for_an_address)
+TEST(a_member_may_have_a_name_for_an_address)
 {
     strcpy(members[1].host, "localhost");
     members[1].peer_port = 1;
@@ -439,9 +428,8 @@ START_TEST(a_member_may_have_a_name_for_an_address)
     peers_set(sides[0].peers, members, PEERS);
     peers_set(sides[0].peers, members, 1); /* While it is being looked up, maybe. */
 }
-END_TEST
 
-START_TEST(who_knows_nobody_hears_whoever_greets_well_and_dials_back)
+TEST(who_knows_nobody_hears_whoever_greets_well_and_dials_back)
 {
     side_close(0);
     side_listen(0);
@@ -451,14 +439,13 @@ START_TEST(who_knows_nobody_hears_whoever_greets_well_and_dials_back)
     peers_set(sides[0].peers, members, PEERS);
     loop_until(heard_after_a_ping(0));
 }
-END_TEST
 
 static bool hears_levels(void)
 {
     return sides[0].said_level == 11 && sides[1].said_level == 10;
 }
 
-START_TEST(each_says_what_its_program_knows_until_it_has_gone)
+TEST(each_says_what_its_program_knows_until_it_has_gone)
 {
     side_open(1);
     loop_until(hears_levels());
@@ -468,9 +455,8 @@ START_TEST(each_says_what_its_program_knows_until_it_has_gone)
     side_open(1);
     loop_until(hears_levels());
 }
-END_TEST
 
-START_TEST(versions_overlap_or_they_do_not_speak)
+TEST(versions_overlap_or_they_do_not_speak)
 {
     ck_assert(peers_understand(PEERS_OLDEST, PEERS_VERSION));
     ck_assert(peers_understand(PEERS_VERSION, PEERS_VERSION + 3));
@@ -478,9 +464,8 @@ START_TEST(versions_overlap_or_they_do_not_speak)
     ck_assert(!peers_understand(0, PEERS_VERSION + 1)); /* It says no other. */
     ck_assert(!peers_understand(1, PEERS_OLDEST - 1));
 }
-END_TEST
 
-START_TEST(a_record_that_is_none_is_not_dialled)
+TEST(a_record_that_is_none_is_not_dialled)
 {
     scope(buffer_fini) struct buffer bytes = {0};
 
@@ -492,29 +477,5 @@ START_TEST(a_record_that_is_none_is_not_dialled)
     loop_until(sides[0].count == 1);
     ck_assert_int_eq(sides[0].lost, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("peers");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, frames_arrive_in_order_both_ways);
-    tcase_add_test(tc, whoever_does_not_greet_as_one_of_us_is_cut_off);
-    tcase_add_test(tc, a_frame_before_the_greeting_or_in_anothers_name_ends_the_connection);
-    tcase_add_test(tc, garbage_and_oversized_frames_end_the_connection);
-    tcase_add_test(tc, a_newer_connection_replaces_the_older);
-    tcase_add_test(tc, a_peer_that_is_gone_is_told_and_found_again_when_it_returns);
-    tcase_add_test(tc, a_peer_that_speaks_up_again_is_dialled_at_once);
-    tcase_add_test(tc, who_is_set_is_dialled_and_who_is_not_is_no_longer_heard);
-    tcase_add_test(tc, who_was_removed_for_certain_is_told);
-    tcase_add_test(tc, a_member_that_moved_is_dialled_where_it_is_now);
-    tcase_add_test(tc, a_member_may_have_a_name_for_an_address);
-    tcase_add_test(tc, who_knows_nobody_hears_whoever_greets_well_and_dials_back);
-    tcase_add_test(tc, each_says_what_its_program_knows_until_it_has_gone);
-    tcase_add_test(tc, versions_overlap_or_they_do_not_speak);
-    tcase_add_test(tc, a_record_that_is_none_is_not_dialled);
-    tcase_add_test(tc, those_who_connect_and_say_nothing_keep_no_peer_out);
-    return run_cases("peers", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

@@ -190,7 +190,7 @@ static struct tls_identity *dial_as(enum identity_role role, uint64_t id)
 
 /* ---- the tests */
 
-START_TEST(a_member_that_is_who_it_says_is_heard)
+TEST(a_member_that_is_who_it_says_is_heard)
 {
     struct tls_identity *identity = dial_as(IDENTITY_MANAGER, FRIEND);
 
@@ -200,7 +200,6 @@ START_TEST(a_member_that_is_who_it_says_is_heard)
     ck_assert_int_eq(near.reason, 0);
     tls_identity_free(identity);
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -217,7 +216,7 @@ static const struct {
     {"a member that wants to join", IDENTITY_MANAGER, FRIEND, FRIEND, true, false},
 };
 
-START_TEST(whoever_else_shows_a_certificate_is_not)
+TEST(whoever_else_shows_a_certificate_is_not, .rows = ROWS(refused))
 {
     struct tls_identity *identity = dial_as(refused[_i].role, refused[_i].certified);
 
@@ -235,9 +234,8 @@ START_TEST(whoever_else_shows_a_certificate_is_not)
     ck_assert_msg((near.got.len > 0) == (refused[_i].certified == REMOVED), "%s", refused[_i].why);
     tls_identity_free(identity);
 }
-END_TEST
 
-START_TEST(a_newcomer_may_ask_and_nothing_else)
+TEST(a_newcomer_may_ask_and_nothing_else)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
     say_join();
@@ -247,9 +245,8 @@ START_TEST(a_newcomer_may_ask_and_nothing_else)
     loop_until(near.reason != 0);
     ck_assert_int_eq(pings, 0);
 }
-END_TEST
 
-START_TEST(a_newcomer_that_greets_as_a_member_is_not_heard)
+TEST(a_newcomer_that_greets_as_a_member_is_not_heard)
 {
     dial(&(struct tls_dial){.protocol = TLS_JOIN, .authority = digest});
     say_hello(FRIEND);
@@ -257,10 +254,9 @@ START_TEST(a_newcomer_that_greets_as_a_member_is_not_heard)
     loop_until(near.reason != 0);
     ck_assert_int_eq(pings, 0);
 }
-END_TEST
 
 /* Whoever is refused comes again at once; what is logged does not grow with it. */
-START_TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
+TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
 {
     scope(tls_identity_free) struct tls_identity *identity =
         identity_of_node(IDENTITY_WORKER, FRIEND);
@@ -286,19 +282,5 @@ START_TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
     unlink(path);
     ck_assert_int_eq(logged, 10);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("tls");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_member_that_is_who_it_says_is_heard);
-    tcase_add_loop_test(tc, whoever_else_shows_a_certificate_is_not, 0,
-                        sizeof refused / sizeof *refused);
-    tcase_add_test(tc, those_who_are_refused_again_and_again_do_not_fill_the_log);
-    tcase_add_test(tc, a_newcomer_may_ask_and_nothing_else);
-    tcase_add_test(tc, a_newcomer_that_greets_as_a_member_is_not_heard);
-    return run_cases("peers", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

@@ -53,7 +53,7 @@ static void place_case(int row, uint64_t seed, struct place_result *out)
     place(view, &request, out);
 }
 
-START_TEST(strategies_choose)
+TEST(strategies_choose, .rows = ROWS(cases))
 {
     scope(place_result_fini) struct place_result result = {0};
 
@@ -61,7 +61,6 @@ START_TEST(strategies_choose)
     ck_assert_msg(strcmp(place_listed(&result), cases[_i].placed) == 0, "%s: %s", cases[_i].why,
                   place_listed(&result));
 }
-END_TEST
 
 /* ---- by lot */
 
@@ -87,7 +86,7 @@ static void draw(uint64_t seed, uint32_t tasks[], char *out_text)
     strcpy(out_text, place_listed(&result));
 }
 
-START_TEST(lots_are_fair_and_those_of_a_seed)
+TEST(lots_are_fair_and_those_of_a_seed)
 {
     uint32_t tasks[7] = {0};
     char first[1024], again[1024], last[1024] = "";
@@ -106,11 +105,10 @@ START_TEST(lots_are_fair_and_those_of_a_seed)
         ck_assert_uint_lt(tasks[i], LOTS / 6 * 11 / 10);
     }
 }
-END_TEST
 
 /* ---- whose tasks count */
 
-START_TEST(a_task_group_is_spread_with_what_runs_already)
+TEST(a_task_group_is_spread_with_what_runs_already)
 {
     static const char *const expected[] = {"2", "3", "4", "5"};
     scope(view_free) struct view *view = view_new();
@@ -136,15 +134,4 @@ START_TEST(a_task_group_is_spread_with_what_runs_already)
         place(view, &request, &result);
         ck_assert_str_eq(place_listed(&result), expected[i]);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("pick");
-
-    tcase_add_loop_test(tc, strategies_choose, 0, (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, lots_are_fair_and_those_of_a_seed);
-    tcase_add_test(tc, a_task_group_is_spread_with_what_runs_already);
-    return run_cases("pick", tc);
 }

@@ -233,7 +233,7 @@ static const char *listed(const struct place_result *result)
     return text;
 }
 
-START_TEST(each_task_finds_its_place)
+TEST(each_task_finds_its_place, .rows = ROWS(cases))
 {
     scope(view_free) struct view *view = picture(_i);
     scope(place_result_fini) struct place_result result = {0};
@@ -256,9 +256,8 @@ START_TEST(each_task_finds_its_place)
     ck_assert_uint_eq(result.placed + result.unplaced, cases[_i].count);
     ck_assert_int_eq(result.token != 0, result.placed != 0);
 }
-END_TEST
 
-START_TEST(a_cluster_without_workers_has_no_place)
+TEST(a_cluster_without_workers_has_no_place)
 {
     scope(view_free) struct view *view = view_new();
     scope(place_result_fini) struct place_result result = {0};
@@ -270,9 +269,8 @@ START_TEST(a_cluster_without_workers_has_no_place)
     ck_assert_uint_eq(result.closest_seq, 0);
     ck_assert_str_eq(result.closest_id, "");
 }
-END_TEST
 
-START_TEST(another_cluster_is_another_world)
+TEST(another_cluster_is_another_world)
 {
     scope(view_free) struct view *view = picture(0);
     scope(place_result_fini) struct place_result result = {0};
@@ -289,10 +287,9 @@ START_TEST(another_cluster_is_another_world)
     place(view, &request, &result);
     ck_assert_str_eq(listed(&result), "77");
 }
-END_TEST
 
 /* As RunTask calls one after the other do, before any of them is applied. */
-START_TEST(standalone_tasks_in_flight_are_seen_by_the_next)
+TEST(standalone_tasks_in_flight_are_seen_by_the_next)
 {
     scope(view_free) struct view *view = picture(0);
     struct place_request request = {.cluster_seq = CLUSTER, .cpu = 400, .memory = 1, .count = 1};
@@ -312,9 +309,8 @@ START_TEST(standalone_tasks_in_flight_are_seen_by_the_next)
     place(view, &request, &result);
     ck_assert_str_eq(listed(&result), "2");
 }
-END_TEST
 
-START_TEST(tasks_of_an_older_deployment_do_not_count)
+TEST(tasks_of_an_older_deployment_do_not_count)
 {
     scope(view_free) struct view *view = picture(0);
     scope(place_result_fini) struct place_result result = {0};
@@ -333,9 +329,8 @@ START_TEST(tasks_of_an_older_deployment_do_not_count)
     place(view, &request, &result);
     ck_assert_str_eq(listed(&result), "3 2 4 1");
 }
-END_TEST
 
-START_TEST(every_reason_has_ecs_name)
+TEST(every_reason_has_ecs_name)
 {
     static const struct {
         enum place_reason reason;
@@ -359,18 +354,4 @@ START_TEST(every_reason_has_ecs_name)
         ck_assert_str_eq(text, names[i].text);
         free(text);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("place");
-
-    tcase_add_loop_test(tc, each_task_finds_its_place, 0, (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, a_cluster_without_workers_has_no_place);
-    tcase_add_test(tc, another_cluster_is_another_world);
-    tcase_add_test(tc, standalone_tasks_in_flight_are_seen_by_the_next);
-    tcase_add_test(tc, tasks_of_an_older_deployment_do_not_count);
-    tcase_add_test(tc, every_reason_has_ecs_name);
-    return run_cases("place", tc);
 }

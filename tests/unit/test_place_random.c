@@ -471,17 +471,8 @@ static void live_through(uint64_t seed)
     view_free(world.view);
 }
 
-START_TEST(placing_is_as_plainly_read)
+TEST(placing_is_as_plainly_read, .rows = LOOPS)
 {
     for (uint64_t i = 0; i < HISTORIES / LOOPS; i++)
         live_through((uint64_t)_i * HISTORIES + i);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("place_random");
-
-    tcase_add_loop_test(tc, placing_is_as_plainly_read, 0, LOOPS);
-    return run_cases("place_random", tc);
 }

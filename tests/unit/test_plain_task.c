@@ -22,16 +22,15 @@ static const struct {
     {TASK("'image':'none'" SH "},{'name':'d','image':'nginx:1'" SH), false},
 };
 
-START_TEST(they_name_no_image_and_need_no_container)
+TEST(they_name_no_image_and_need_no_container, .rows = ROWS(tasks))
 {
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(tasks[_i].definition);
 
     ck_assert_int_eq(task_is_plain(definition, false), tasks[_i].is_plain);
     message_free(&definition->base);
 }
-END_TEST
 
-START_TEST(an_address_of_ones_own_needs_a_container_but_in_a_lab)
+TEST(an_address_of_ones_own_needs_a_container_but_in_a_lab)
 {
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(
         "{'family':'f','networkMode':'awsvpc','containerDefinitions':[{'name':'c','image':'none'" SH
@@ -40,15 +39,4 @@ START_TEST(an_address_of_ones_own_needs_a_container_but_in_a_lab)
     ck_assert(!task_is_plain(definition, false));
     ck_assert(task_is_plain(definition, true));
     message_free(&definition->base);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("plain_task");
-
-    tcase_add_loop_test(tc, they_name_no_image_and_need_no_container, 0,
-                        sizeof tasks / sizeof *tasks);
-    tcase_add_test(tc, an_address_of_ones_own_needs_a_container_but_in_a_lab);
-    return run_cases("plain_task", tc);
 }

@@ -146,7 +146,7 @@ static const struct {
 };
 
 /* A statement's consent hangs on its condition alone. */
-START_TEST(a_condition_holds_or_not)
+TEST(a_condition_holds_or_not, .rows = ROWS(rows))
 {
     scope(text_free) char *text =
         mem_format(ALLOW("'Action':'*','Resource':'*','Condition':{%s}"), rows[_i].condition);
@@ -160,10 +160,9 @@ START_TEST(a_condition_holds_or_not)
     ck_assert_msg(allows(text, &question) == rows[_i].holds, "{%s} with \"%s\"", rows[_i].condition,
                   rows[_i].keys);
 }
-END_TEST
 
 /* Before variables came, they were texts like others. */
-START_TEST(the_old_version_has_no_variables)
+TEST(the_old_version_has_no_variables)
 {
     static const char condition[] =
         "{'Version':'2008-10-17','Statement':{'Effect':'Allow','Action':'*','Resource':'*',"
@@ -176,14 +175,4 @@ START_TEST(the_old_version_has_no_variables)
     question.keys = keys.keys;
     question.key_count = keys.count;
     ck_assert(allows(condition, &question));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *conditions = tcase_create("conditions");
-
-    tcase_add_loop_test(conditions, a_condition_holds_or_not, 0, ROWS(rows));
-    tcase_add_test(conditions, the_old_version_has_no_variables);
-    return run_cases("policy_condition", conditions);
 }

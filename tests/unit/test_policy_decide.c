@@ -109,7 +109,7 @@ static void documents_init(struct documents *documents, const char *identity, co
     };
 }
 
-START_TEST(policies_count_in_their_order)
+TEST(policies_count_in_their_order, .rows = ROWS(rows))
 {
     scope(documents_fini) struct documents documents;
     struct policy_question question = {
@@ -123,7 +123,6 @@ START_TEST(policies_count_in_their_order)
     ck_assert_int_eq(decision.by != NULL,
                      decision.verdict == POLICY_ALLOWED || decision.verdict == POLICY_DENIED);
 }
-END_TEST
 
 #define MAY_ASSUME ALLOW("'Action':'sts:AssumeRole','Resource':'" WORKER "'")
 
@@ -148,7 +147,7 @@ static const struct {
      POLICY_DENIED},
 };
 
-START_TEST(a_role_must_trust_who_assumes_it)
+TEST(a_role_must_trust_who_assumes_it, .rows = ROWS(trusts))
 {
     scope(documents_fini) struct documents documents;
     struct policy_question question = {
@@ -160,7 +159,6 @@ START_TEST(a_role_must_trust_who_assumes_it)
     ck_assert_msg(decision.verdict == trusts[_i].verdict, "%s: %d", trusts[_i].why,
                   decision.verdict);
 }
-END_TEST
 
 #define ONE(actions, resources) ALLOW(actions "," resources)
 #define ON_ALL                  "'Resource':'*'"
@@ -196,7 +194,7 @@ static const struct {
     {ONE(ACT_ALL, "'Resource':'arn:aws:sqs:*:*:${aws:userid}*'"), "sqs:SendMessage", QUEUE, false},
 };
 
-START_TEST(actions_and_resources_match)
+TEST(actions_and_resources_match, .rows = ROWS(patterns))
 {
     struct policy_key user = {"aws:username", (const char *const[]){"ann"}, 1};
     struct policy_question question = {.principal = ann,
@@ -208,7 +206,6 @@ START_TEST(actions_and_resources_match)
     ck_assert_msg(allows(patterns[_i].text, &question) == patterns[_i].allows, "%s: %s on %s",
                   patterns[_i].text, patterns[_i].action, patterns[_i].resource);
 }
-END_TEST
 
 /* ---- what is told */
 
@@ -226,7 +223,7 @@ static void check_told(const char *identity, const char *resource, const char *e
     ck_assert_str_eq(buffer_text(&told), expected);
 }
 
-START_TEST(a_refusal_names_what_denied)
+TEST(a_refusal_names_what_denied)
 {
     static const char user[] =
         "User: " ANN " is not authorized to perform: sqs:SendMessage on resource: " QUEUE;
@@ -241,11 +238,10 @@ START_TEST(a_refusal_names_what_denied)
     check_told(MAY_NOT, NULL, by_sid);
     check_told(MAY_SEND, NOT_TO("'*'"), by_number);
 }
-END_TEST
 
 /* ---- limits */
 
-START_TEST(a_text_that_is_too_long_is_not_allowed)
+TEST(a_text_that_is_too_long_is_not_allowed, .in = "limits")
 {
     scope(text_free) char *text = mem_zeroed(LIMIT_POLICY_TEXT_BYTES + 2, 1);
     struct policy_key key = {"aws:UserAgent", (const char *const *)&text, 1};
@@ -264,11 +260,10 @@ START_TEST(a_text_that_is_too_long_is_not_allowed)
     question.action = text;
     ck_assert(!allows(ONE(ACT_ALL, ON_ALL), &question));
 }
-END_TEST
 
 /* Each '*' could end at any character: trying all ways would take longer than the universe is old.
  */
-START_TEST(a_hostile_pattern_takes_bounded_time)
+TEST(a_hostile_pattern_takes_bounded_time, .in = "limits")
 {
     scope(buffer_fini) struct buffer pattern = {0}, text = {0};
     scope(text_free) char *policy = NULL;
@@ -284,17 +279,5 @@ START_TEST(a_hostile_pattern_takes_bounded_time)
     question.resource = buffer_text(&text);
     ck_assert(!allows(policy, &question));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *order = tcase_create("order"), *limits = tcase_create("limits");
-
-    tcase_add_loop_test(order, policies_count_in_their_order, 0, ROWS(rows));
-    tcase_add_loop_test(order, a_role_must_trust_who_assumes_it, 0, ROWS(trusts));
-    tcase_add_loop_test(order, actions_and_resources_match, 0, ROWS(patterns));
-    tcase_add_test(order, a_refusal_names_what_denied);
-    tcase_add_test(limits, a_hostile_pattern_takes_bounded_time);
-    tcase_add_test(limits, a_text_that_is_too_long_is_not_allowed);
-    return run_cases("policy_decide", order, limits);
-}
+CASE("limits");

@@ -37,13 +37,12 @@ static const struct {
      DENY("'Action':'sqs:*','NotPrincipal':{'AWS':'" ANN "'},'Resource':'" QUEUE "'")},
 };
 
-START_TEST(a_policy_is_parsed)
+TEST(a_policy_is_parsed, .rows = ROWS(good))
 {
     scope(policy_free) struct policy *policy = a_policy(good[_i].text, good[_i].kind);
 
     ck_assert_uint_gt(policy_chars(policy), 0);
 }
-END_TEST
 
 static const struct {
     const char *why; /* What is said. */
@@ -117,7 +116,7 @@ static const struct {
      POLICY_IDENTITY, ALLOW(RUN ",'Condition':{'IpAddress':{'aws:SourceIp':'10.0.0.0/33'}}")},
 };
 
-START_TEST(what_is_not_understood_is_refused_by_name)
+TEST(what_is_not_understood_is_refused_by_name, .rows = ROWS(bad))
 {
     scope(text_free) char *why = NULL;
     scope(policy_free) struct policy *policy = try_policy(bad[_i].text, bad[_i].kind, &why);
@@ -125,14 +124,13 @@ START_TEST(what_is_not_understood_is_refused_by_name)
     ck_assert_ptr_null(policy);
     ck_assert_str_eq(why, bad[_i].why);
 }
-END_TEST
 
 static void note_key(void *context, const char *key)
 {
     buffer_append_format(context, "%s ", key);
 }
 
-START_TEST(a_policy_tells_the_keys_it_needs)
+TEST(a_policy_tells_the_keys_it_needs)
 {
     scope(policy_free) struct policy *policy =
         a_policy(ALLOW("'Action':'*','Resource':'arn:aws:sqs:::${aws:username}','Condition':{"
@@ -144,15 +142,4 @@ START_TEST(a_policy_tells_the_keys_it_needs)
     policy_each_key(policy, note_key, &keys);
     ck_assert_str_eq(buffer_text(&keys), "aws:username ecs:task-cpu aws:TokenIssueTime aws:userid "
                                          "aws:PrincipalTag/a ");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *parse = tcase_create("parse");
-
-    tcase_add_loop_test(parse, a_policy_is_parsed, 0, ROWS(good));
-    tcase_add_loop_test(parse, what_is_not_understood_is_refused_by_name, 0, ROWS(bad));
-    tcase_add_test(parse, a_policy_tells_the_keys_it_needs);
-    return run_cases("policy_parse", parse);
 }

@@ -102,7 +102,7 @@ static const struct {
     {"machines that take no tasks are in the total", "Bale", 2, 100, 1, 10000, 5},
 };
 
-START_TEST(a_pool_grows_by_its_rules)
+TEST(a_pool_grows_by_its_rules, .rows = ROWS(growths))
 {
     uint32_t total;
 
@@ -113,9 +113,8 @@ START_TEST(a_pool_grows_by_its_rules)
     total = pool_decide(&pool, &memory, BEGIN);
     ck_assert_msg(total == growths[_i].total, "%s: %u", growths[_i].why, total);
 }
-END_TEST
 
-START_TEST(machines_that_never_come_are_asked_for_again_and_no_more)
+TEST(machines_that_never_come_are_asked_for_again_and_no_more)
 {
     put("BB", NULL, 5);
     for (uint64_t at = 0; at < UINT64_C(60) * MINUTE; at += pool.rules.warmup_ms) {
@@ -124,9 +123,8 @@ START_TEST(machines_that_never_come_are_asked_for_again_and_no_more)
         expect(at + pool.rules.warmup_ms - 1, 0, "..");
     }
 }
-END_TEST
 
-START_TEST(without_warmup_the_next_step_follows_the_last_machine)
+TEST(without_warmup_the_next_step_follows_the_last_machine)
 {
     pool.rules.warmup_ms = 0;
     pool_asked(&memory, 2, BEGIN);
@@ -135,9 +133,8 @@ START_TEST(without_warmup_the_next_step_follows_the_last_machine)
     put("NN", NULL, 7);
     expect(SECOND, 7, "..");
 }
-END_TEST
 
-START_TEST(a_new_leader_asks_for_the_same_total_or_waits)
+TEST(a_new_leader_asks_for_the_same_total_or_waits)
 {
     pool.rules.least_step = 4;
     put("BB", NULL, 5);
@@ -148,7 +145,6 @@ START_TEST(a_new_leader_asks_for_the_same_total_or_waits)
     put("BBN", NULL, 5);
     expect(MINUTE, 0, "...");
 }
-END_TEST
 
 static const struct {
     const char *machines, *zones;
@@ -166,7 +162,7 @@ static const struct {
     {"iiBiBB", "122333", 3, 100, ".d.d.."}, /* From the zones that have most. */
 };
 
-START_TEST(idle_machines_go_after_a_while)
+TEST(idle_machines_go_after_a_while, .rows = ROWS(shrinks))
 {
     char none[MOST + 1] = "";
 
@@ -179,9 +175,8 @@ START_TEST(idle_machines_go_after_a_while)
     expect(IN_AFTER + MINUTE - 1, 0, none);
     expect(IN_AFTER + MINUTE, 0, shrinks[_i].actions);
 }
-END_TEST
 
-START_TEST(the_wait_begins_anew_when_the_machines_were_needed)
+TEST(the_wait_begins_anew_when_the_machines_were_needed)
 {
     put("Bi", NULL, 1);
     expect(0, 0, "..");
@@ -191,44 +186,25 @@ START_TEST(the_wait_begins_anew_when_the_machines_were_needed)
     expect(IN_AFTER, 0, "..");
     expect(UINT64_C(2) * IN_AFTER, 0, ".d");
 }
-END_TEST
 
-START_TEST(a_leader_that_remembers_nothing_removes_what_was_drained)
+TEST(a_leader_that_remembers_nothing_removes_what_was_drained)
 {
     put("edDs", NULL, 0);
     expect(0, 0, "r.rr");
     pool.rules.drains = false;
     expect(0, 0, "rrrr");
 }
-END_TEST
 
-START_TEST(a_machine_that_is_long_lost_goes_unless_tasks_wait_for_it)
+TEST(a_machine_that_is_long_lost_goes_unless_tasks_wait_for_it)
 {
     put("lLW", NULL, 0);
     expect(0, 0, ".d.");
 }
-END_TEST
 
-START_TEST(a_machine_that_cannot_be_removed_is_used_before_another_is_added)
+TEST(a_machine_that_cannot_be_removed_is_used_before_another_is_added)
 {
     put("Bs", NULL, 2);
     expect(0, 0, ".a");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("pool scaling");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_loop_test(tc, a_pool_grows_by_its_rules, 0, ROWS(growths));
-    tcase_add_test(tc, machines_that_never_come_are_asked_for_again_and_no_more);
-    tcase_add_test(tc, without_warmup_the_next_step_follows_the_last_machine);
-    tcase_add_test(tc, a_new_leader_asks_for_the_same_total_or_waits);
-    tcase_add_loop_test(tc, idle_machines_go_after_a_while, 0, ROWS(shrinks));
-    tcase_add_test(tc, the_wait_begins_anew_when_the_machines_were_needed);
-    tcase_add_test(tc, a_leader_that_remembers_nothing_removes_what_was_drained);
-    tcase_add_test(tc, a_machine_that_is_long_lost_goes_unless_tasks_wait_for_it);
-    tcase_add_test(tc, a_machine_that_cannot_be_removed_is_used_before_another_is_added);
-    return run_cases("scheduler", tc);
-}
+SUITE(.set_up = set_up);

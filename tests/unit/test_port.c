@@ -66,7 +66,7 @@ static bool is_hung_up(int fd)
     return read(fd, &byte, 1) == 0;
 }
 
-START_TEST(nobody_else_can_have_it)
+TEST(nobody_else_can_have_it)
 {
     struct port *other = NULL;
     struct listener *listener = NULL;
@@ -76,18 +76,16 @@ START_TEST(nobody_else_can_have_it)
     ck_assert_ptr_null(other);
     ck_assert_int_eq(listener_open(&loop, &config, &listener), -EADDRINUSE);
 }
-END_TEST
 
-START_TEST(who_connects_is_hung_up_on)
+TEST(who_connects_is_hung_up_on)
 {
     int fd = dial();
 
     loop_until(is_hung_up(fd));
     close(fd);
 }
-END_TEST
 
-START_TEST(who_serves_there_takes_it_over)
+TEST(who_serves_there_takes_it_over)
 {
     struct listener_config config = {.at = &at, .connections_max = 4, .accepted = accept_one};
     struct listener *listener;
@@ -104,16 +102,14 @@ START_TEST(who_serves_there_takes_it_over)
     listener_close(listener, listener_closed, NULL);
     loop_until(closed == 1);
 }
-END_TEST
 
-START_TEST(given_up_it_is_free)
+TEST(given_up_it_is_free)
 {
     port_drop(port);
     ck_assert_int_eq(port_hold(&loop, &at, &port), 0);
 }
-END_TEST
 
-START_TEST(what_cannot_be_had_is_told)
+TEST(what_cannot_be_had_is_told)
 {
     struct sockaddr_storage elsewhere = at;
     struct port *other;
@@ -121,17 +117,5 @@ START_TEST(what_cannot_be_had_is_told)
     ((struct sockaddr_in *)&elsewhere)->sin_addr.s_addr = htonl(0xc0000201); /* 192.0.2.1 */
     ck_assert_int_eq(port_hold(&loop, &elsewhere, &other), -EADDRNOTAVAIL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("port");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, nobody_else_can_have_it);
-    tcase_add_test(tc, who_connects_is_hung_up_on);
-    tcase_add_test(tc, who_serves_there_takes_it_over);
-    tcase_add_test(tc, given_up_it_is_free);
-    tcase_add_test(tc, what_cannot_be_had_is_told);
-    return run_cases("port", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -22,7 +22,7 @@ static int bind_somewhere(const char *address, int kind, uint32_t *out_port)
     return fd;
 }
 
-START_TEST(a_port_somebody_listens_on_is_not_free)
+TEST(a_port_somebody_listens_on_is_not_free)
 {
     uint32_t port;
     int fd = bind_somewhere("127.0.0.1", SOCK_STREAM, &port);
@@ -34,9 +34,8 @@ START_TEST(a_port_somebody_listens_on_is_not_free)
     close(fd);
     ck_assert(port_is_free("127.0.0.1", port, false));
 }
-END_TEST
 
-START_TEST(a_udp_port_in_use_is_not_free)
+TEST(a_udp_port_in_use_is_not_free)
 {
     uint32_t port;
     int fd = bind_somewhere("127.0.0.1", SOCK_DGRAM, &port);
@@ -44,22 +43,20 @@ START_TEST(a_udp_port_in_use_is_not_free)
     ck_assert(!port_is_free("127.0.0.1", port, true));
     close(fd);
 }
-END_TEST
 
-START_TEST(nothing_is_free_at_an_address_that_is_not_ours)
+TEST(nothing_is_free_at_an_address_that_is_not_ours)
 {
     ck_assert(!port_is_free("192.0.2.1", 61000, false));
     ck_assert(!port_is_free("no address", 61000, false));
     ck_assert(!port_is_free("127.0.0.1", 65536, false));
 }
-END_TEST
 
 static bool all_but(const void *context, uint32_t port)
 {
     return port != *(const uint32_t *)context;
 }
 
-START_TEST(the_only_port_left_is_found_wherever_the_search_begins)
+TEST(the_only_port_left_is_found_wherever_the_search_begins)
 {
     for (uint64_t seed = 0; seed < 8; seed++) {
         uint32_t left = PORT_DYNAMIC_FIRST + 17, port = 0;
@@ -70,9 +67,8 @@ START_TEST(the_only_port_left_is_found_wherever_the_search_begins)
         ck_assert_uint_eq(port, left);
     }
 }
-END_TEST
 
-START_TEST(when_all_are_taken_there_is_none)
+TEST(when_all_are_taken_there_is_none)
 {
     uint32_t none = 0, port = 7;
     struct rng rng;
@@ -81,7 +77,6 @@ START_TEST(when_all_are_taken_there_is_none)
     ck_assert_int_eq(port_choose(&rng, "127.0.0.1", false, all_but, &none, &port), PORT_NONE_FREE);
     ck_assert_uint_eq(port, 7);
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -96,7 +91,7 @@ static const struct {
     {"bound, not listened on", "127.0.0.1", "127.0.0.1", false, false},
 };
 
-START_TEST(a_listener_is_reached_at_its_address)
+TEST(a_listener_is_reached_at_its_address, .rows = ROWS(cases))
 {
     uint32_t port;
     int fd = bind_somewhere(cases[_i].bound, SOCK_STREAM, &port);
@@ -111,9 +106,8 @@ START_TEST(a_listener_is_reached_at_its_address)
     listeners_free(listeners);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4)
+TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4)
 {
     struct sockaddr_in6 at = {.sin6_family = AF_INET6};
     socklen_t len = sizeof at;
@@ -131,19 +125,4 @@ START_TEST(a_listener_on_all_of_ipv6_is_reached_over_ipv4)
     ck_assert(listeners_reach(listeners, "::1", ntohs(at.sin6_port)));
     listeners_free(listeners);
     close(fd);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("ports");
-
-    tcase_add_test(tc, a_port_somebody_listens_on_is_not_free);
-    tcase_add_test(tc, a_udp_port_in_use_is_not_free);
-    tcase_add_test(tc, nothing_is_free_at_an_address_that_is_not_ours);
-    tcase_add_test(tc, the_only_port_left_is_found_wherever_the_search_begins);
-    tcase_add_test(tc, when_all_are_taken_there_is_none);
-    tcase_add_loop_test(tc, a_listener_is_reached_at_its_address, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, a_listener_on_all_of_ipv6_is_reached_over_ipv4);
-    return run_cases("worker", tc);
 }

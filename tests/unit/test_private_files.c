@@ -128,7 +128,7 @@ static size_t count_variables(void)
     return count;
 }
 
-START_TEST(a_task_begins_with_them)
+TEST(a_task_begins_with_them)
 {
     if (!open_place())
         return;
@@ -137,9 +137,8 @@ START_TEST(a_task_begins_with_them)
     ck_assert(!disk_has_it());
     ck_assert_uint_eq(count_variables(), 1);
 }
-END_TEST
 
-START_TEST(a_task_that_runs_gets_them)
+TEST(a_task_that_runs_gets_them)
 {
     scope(text_free) char *config = mem_format("%s/containers/main/config.json", path);
     scope(text_free) char *status = mem_format("%s/runtime/main/status", path);
@@ -162,9 +161,8 @@ START_TEST(a_task_that_runs_gets_them)
         ck_assert_int_eq(access(status, R_OK), 0);
     }
 }
-END_TEST
 
-START_TEST(a_restart_of_the_machine_leaves_what_clears_up)
+TEST(a_restart_of_the_machine_leaves_what_clears_up)
 {
     if (!open_place())
         return;
@@ -176,9 +174,8 @@ START_TEST(a_restart_of_the_machine_leaves_what_clears_up)
     ck_assert(open_place());
     ck_assert_uint_eq(count_variables(), 0);
 }
-END_TEST
 
-START_TEST(they_go_with_the_task_and_the_place_with_the_last)
+TEST(they_go_with_the_task_and_the_place_with_the_last)
 {
     scope(text_free) char *link = mem_format("%s/memory", scratch);
     scope(text_free) char *place = NULL;
@@ -195,9 +192,8 @@ START_TEST(they_go_with_the_task_and_the_place_with_the_last)
     ck_assert_int_lt(access(place, F_OK), 0);
     ck_assert_int_eq(private_files_remove(path), 0);
 }
-END_TEST
 
-START_TEST(a_folder_moves_with_its_files)
+TEST(a_folder_moves_with_its_files)
 {
     scope(text_free) char *folder = mem_format("%s/balancer/certificates", scratch);
     scope(text_free) char *file = mem_format("%s/one.pem", folder);
@@ -219,17 +215,5 @@ START_TEST(a_folder_moves_with_its_files)
     lose_memory();
     ck_assert_int_eq(access(file, R_OK), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("private_files");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_begins_with_them);
-    tcase_add_test(tc, a_task_that_runs_gets_them);
-    tcase_add_test(tc, a_restart_of_the_machine_leaves_what_clears_up);
-    tcase_add_test(tc, they_go_with_the_task_and_the_place_with_the_last);
-    tcase_add_test(tc, a_folder_moves_with_its_files);
-    return run_cases("private_files", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

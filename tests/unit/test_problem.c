@@ -14,7 +14,7 @@ static bool is_exception(Command__ErrorCode code)
            code >= COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
 }
 
-START_TEST(every_code_but_none_has_its_service_s_name_and_status)
+TEST(every_code_but_none_has_its_service_s_name_and_status)
 {
     const ProtobufCEnumDescriptor *codes = &command__error_code__descriptor;
 
@@ -29,17 +29,15 @@ START_TEST(every_code_but_none_has_its_service_s_name_and_status)
     ck_assert_str_eq(problem_name(COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND),
                      "ClusterNotFoundException");
 }
-END_TEST
 
-START_TEST(an_unknown_code_is_a_server_exception)
+TEST(an_unknown_code_is_a_server_exception)
 {
     ck_assert_str_eq(problem_name((Command__ErrorCode)4711), "ServerException");
     ck_assert_str_eq(problem_name((Command__ErrorCode)-1), "ServerException");
     ck_assert_int_eq(problem_status((Command__ErrorCode)4711), 500);
 }
-END_TEST
 
-START_TEST(a_problem_holds_its_text_and_resources)
+TEST(a_problem_holds_its_text_and_resources)
 {
     scope(problem_free) Command__Problem *problem =
         problem_new(COMMAND__ERROR_CODE__ERROR_CONFLICT, "%s was %d", "it", 7);
@@ -50,15 +48,4 @@ START_TEST(a_problem_holds_its_text_and_resources)
     ck_assert_int_eq(problem->code, COMMAND__ERROR_CODE__ERROR_CONFLICT);
     ck_assert_uint_eq(problem->n_resource_ids, 2);
     ck_assert_str_eq(problem->resource_ids[1], "two");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("problem");
-
-    tcase_add_test(tc, every_code_but_none_has_its_service_s_name_and_status);
-    tcase_add_test(tc, an_unknown_code_is_a_server_exception);
-    tcase_add_test(tc, a_problem_holds_its_text_and_resources);
-    return run_cases("proto", tc);
 }

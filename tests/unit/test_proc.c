@@ -37,7 +37,7 @@ static void hold_lock(const char *path, int ready)
 }
 
 /* A manager that is started right after `kill` would find its directory in use. */
-START_TEST(a_killed_process_has_given_up_its_locks)
+TEST(a_killed_process_has_given_up_its_locks, .rows = ROUNDS)
 {
     int file = memfd_create("locked", 0), ends[2];
     scope(text_free) char *path = mem_format("/proc/self/fd/%d", file);
@@ -60,13 +60,4 @@ START_TEST(a_killed_process_has_given_up_its_locks)
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
     close(ends[0]);
     close(file);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("proc");
-
-    tcase_add_loop_test(tc, a_killed_process_has_given_up_its_locks, 0, ROUNDS);
-    return run_cases("lab", tc);
 }

@@ -21,7 +21,7 @@ static int run_script(const char *script, const char *input, uint64_t timeout_ms
     return program_run(&program, output, out_problem);
 }
 
-START_TEST(text_goes_in_and_comes_out)
+TEST(text_goes_in_and_comes_out)
 {
     scope(buffer_fini) struct buffer output = {0};
     char *problem = NULL;
@@ -30,7 +30,6 @@ START_TEST(text_goes_in_and_comes_out)
     ck_assert_str_eq(buffer_text(&output), "a line\nand more\n");
     ck_assert_ptr_null(problem);
 }
-END_TEST
 
 static const struct {
     const char *script;
@@ -43,7 +42,7 @@ static const struct {
     {"sleep 60 & wait", 20, "sh: not done after 20 ms"},
 };
 
-START_TEST(a_failure_is_told_in_words)
+TEST(a_failure_is_told_in_words, .rows = ROWS(failures))
 {
     scope(buffer_fini) struct buffer output = {0};
     scope(text_free) char *problem = NULL;
@@ -53,7 +52,6 @@ START_TEST(a_failure_is_told_in_words)
         PROGRAM_FAILED);
     ck_assert_str_eq(problem, failures[_i].problem);
 }
-END_TEST
 
 static bool twice(void *context, pid_t pid)
 {
@@ -63,7 +61,7 @@ static bool twice(void *context, pid_t pid)
     return ++*count < 2;
 }
 
-START_TEST(it_runs_for_as_long_as_it_is_let)
+TEST(it_runs_for_as_long_as_it_is_let)
 {
     const char *argv[] = {"sleep", "60", NULL};
     scope(text_free) char *problem = NULL;
@@ -74,9 +72,8 @@ START_TEST(it_runs_for_as_long_as_it_is_let)
     ck_assert_int_eq(program_run(&program, NULL, &problem), PROGRAM_FAILED);
     ck_assert_int_eq(count, 2);
 }
-END_TEST
 
-START_TEST(what_it_wrote_before_it_failed_is_given)
+TEST(what_it_wrote_before_it_failed_is_given)
 {
     scope(buffer_fini) struct buffer output = {0};
     scope(text_free) char *problem = NULL;
@@ -84,9 +81,8 @@ START_TEST(what_it_wrote_before_it_failed_is_given)
     ck_assert_int_eq(run_script("echo half; exit 1", "", 10000, &output, &problem), PROGRAM_FAILED);
     ck_assert_str_eq(buffer_text(&output), "half\n");
 }
-END_TEST
 
-START_TEST(a_program_that_is_not_there_is_named)
+TEST(a_program_that_is_not_there_is_named)
 {
     const char *argv[] = {"cais-no-such-program", NULL};
     struct program program = {.argv = argv, .timeout_ms = 1000};
@@ -95,9 +91,8 @@ START_TEST(a_program_that_is_not_there_is_named)
     ck_assert_int_eq(program_run(&program, NULL, &problem), PROGRAM_FAILED);
     ck_assert_str_eq(problem, "cais-no-such-program: No such file or directory");
 }
-END_TEST
 
-START_TEST(a_lock_lasts_as_long_as_what_the_program_left_running)
+TEST(a_lock_lasts_as_long_as_what_the_program_left_running)
 {
     scope(buffer_fini) struct buffer output = {0};
     char path[] = "/tmp/cais-program-XXXXXX", *problem = NULL;
@@ -122,18 +117,4 @@ START_TEST(a_lock_lasts_as_long_as_what_the_program_left_running)
     close(other);
     unlink(fifo);
     unlink(path);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("program");
-
-    tcase_add_test(tc, text_goes_in_and_comes_out);
-    tcase_add_loop_test(tc, a_failure_is_told_in_words, 0, sizeof failures / sizeof *failures);
-    tcase_add_test(tc, it_runs_for_as_long_as_it_is_let);
-    tcase_add_test(tc, what_it_wrote_before_it_failed_is_given);
-    tcase_add_test(tc, a_program_that_is_not_there_is_named);
-    tcase_add_test(tc, a_lock_lasts_as_long_as_what_the_program_left_running);
-    return run_cases("program", tc);
 }

@@ -22,7 +22,7 @@ static void protect(size_t index, uint64_t until_ms)
     world_put_task(&world, &world.tasks[index]);
 }
 
-START_TEST(others_go_first_and_the_rest_when_its_time_has_come)
+TEST(others_go_first_and_the_rest_when_its_time_has_come)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
     uint64_t until_ms;
@@ -43,9 +43,8 @@ START_TEST(others_go_first_and_the_rest_when_its_time_has_come)
     ck_assert_uint_eq(world_running(&world, service), 1);
     ck_assert(service->steady);
 }
-END_TEST
 
-START_TEST(a_deployment_goes_round_it)
+TEST(a_deployment_goes_round_it)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
 
@@ -61,9 +60,8 @@ START_TEST(a_deployment_goes_round_it)
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(world_primary(service)->completed);
 }
-END_TEST
 
-START_TEST(who_deletes_the_service_spares_nobody)
+TEST(who_deletes_the_service_spares_nobody)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
 
@@ -74,15 +72,5 @@ START_TEST(who_deletes_the_service_spares_nobody)
     world_settle(&world);
     ck_assert_int_eq(world.tasks[0].phase, VIEW_TASK_STOPPED);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("protected tasks");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, others_go_first_and_the_rest_when_its_time_has_come);
-    tcase_add_test(tc, a_deployment_goes_round_it);
-    tcase_add_test(tc, who_deletes_the_service_spares_nobody);
-    return run_cases("protection", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

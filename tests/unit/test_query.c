@@ -155,7 +155,7 @@ static const struct {
     {"((((attribute:stack exists))))", &busy, true, "more than needed"},
 };
 
-START_TEST(an_expression_means_some_instances)
+TEST(an_expression_means_some_instances, .rows = COUNT(rows))
 {
     struct query *query = NULL;
     char *problem = NULL;
@@ -166,7 +166,6 @@ START_TEST(an_expression_means_some_instances)
                   rows[_i].expression, rows[_i].why);
     query_free(query);
 }
-END_TEST
 
 #define SUBJECTS                                                                                   \
     "expected agentConnected, agentVersion, attribute:NAME, ec2InstanceId, registeredAt, "         \
@@ -239,7 +238,7 @@ static const struct {
      "column 16: expected a regular expression, but there is nothing to repeat"},
 };
 
-START_TEST(what_is_wrong_is_said_with_its_column)
+TEST(what_is_wrong_is_said_with_its_column, .rows = COUNT(wrongs))
 {
     struct query *query = NULL;
     char *problem = NULL;
@@ -249,7 +248,6 @@ START_TEST(what_is_wrong_is_said_with_its_column)
     ck_assert_ptr_null(query);
     free(problem);
 }
-END_TEST
 
 static int outcome_of(const char *text)
 {
@@ -262,7 +260,7 @@ static int outcome_of(const char *text)
     return r;
 }
 
-START_TEST(an_expression_has_2000_characters_at_most)
+TEST(an_expression_has_2000_characters_at_most)
 {
     char text[2100] = "attribute:a == ";
 
@@ -271,7 +269,6 @@ START_TEST(an_expression_has_2000_characters_at_most)
     text[2000] = 'x';
     ck_assert_int_eq(outcome_of(text), QUERY_WRONG);
 }
-END_TEST
 
 static char *nested(unsigned depth)
 {
@@ -283,7 +280,7 @@ static char *nested(unsigned depth)
     return text;
 }
 
-START_TEST(parentheses_go_50_deep)
+TEST(parentheses_go_50_deep)
 {
     char *deep = nested(50), *deeper = nested(51), *deepest = nested(900);
 
@@ -294,7 +291,6 @@ START_TEST(parentheses_go_50_deep)
     free(deeper);
     free(deepest);
 }
-END_TEST
 
 static struct query *parsed(const char *text)
 {
@@ -305,7 +301,7 @@ static struct query *parsed(const char *text)
     return query;
 }
 
-START_TEST(what_an_answer_depends_on_is_known)
+TEST(what_an_answer_depends_on_is_known)
 {
     static const struct {
         const char *text;
@@ -326,10 +322,9 @@ START_TEST(what_an_answer_depends_on_is_known)
         query_free(query);
     }
 }
-END_TEST
 
 /* As many as there is room for, each of which would try more ways than there is time for. */
-START_TEST(a_pattern_that_takes_too_long_matches_nothing)
+TEST(a_pattern_that_takes_too_long_matches_nothing)
 {
     static const char value[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab";
     const struct query_attribute attribute = {"a", value};
@@ -347,18 +342,4 @@ START_TEST(a_pattern_that_takes_too_long_matches_nothing)
     query_free(opposite);
     query_free(beside);
     query_free(first);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("query");
-
-    tcase_add_loop_test(tests, an_expression_means_some_instances, 0, COUNT(rows));
-    tcase_add_loop_test(tests, what_is_wrong_is_said_with_its_column, 0, COUNT(wrongs));
-    tcase_add_test(tests, an_expression_has_2000_characters_at_most);
-    tcase_add_test(tests, parentheses_go_50_deep);
-    tcase_add_test(tests, what_an_answer_depends_on_is_known);
-    tcase_add_test(tests, a_pattern_that_takes_too_long_matches_nothing);
-    return run_cases("query", tests);
 }

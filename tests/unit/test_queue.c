@@ -17,7 +17,7 @@ static void set_up(void)
     expect("CreateQueue", "'QueueName':'q','tags':{'team':'a'}", "http://m/000000000000/q'");
 }
 
-START_TEST(a_queue_is_made_once_and_keeps_what_it_was_given)
+TEST(a_queue_is_made_once_and_keeps_what_it_was_given)
 {
     expect("CreateQueue", "'QueueName':'q','Attributes':{'VisibilityTimeout':'30'}", "/q'");
     expect("CreateQueue", "'QueueName':'q','Attributes':{'DelaySeconds':'1'}", "QueueNameExists");
@@ -36,7 +36,6 @@ START_TEST(a_queue_is_made_once_and_keeps_what_it_was_given)
     expect_done("DeleteQueue", Q);
     expect("ListQueueTags", Q, "QueueDoesNotExist");
 }
-END_TEST
 
 #define ATTRIBUTE(text) Q ",'MessageBody':'a','MessageAttributes':{" text "}"
 
@@ -76,15 +75,14 @@ static const struct {
     {"ReceiveMessage", Q ",'WaitTimeSeconds':21", "WaitTimeSeconds"},
 };
 
-START_TEST(what_is_wrong_is_refused_by_name)
+TEST(what_is_wrong_is_refused_by_name)
 {
     for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
         expect(refusals[i].action, refusals[i].members, refusals[i].answer);
     expect("GetQueueAttributes", ALL, COUNTS(0, 0, 0));
 }
-END_TEST
 
-START_TEST(lists_go_on_behind_their_pages)
+TEST(lists_go_on_behind_their_pages)
 {
     scope(text_free) char *next = NULL;
 
@@ -97,9 +95,8 @@ START_TEST(lists_go_on_behind_their_pages)
     expect("ListQueues", next, "{'QueueUrls':['http://m/000000000000/p1']}");
     expect("ListQueues", "'QueueNamePrefix':'z'", "{}");
 }
-END_TEST
 
-START_TEST(permissions_are_statements_of_the_policy)
+TEST(permissions_are_statements_of_the_policy)
 {
     expect_done("AddPermission", Q ",'Label':'a','AWSAccountIds':['111122223333'],'Actions':['*']");
     expect("GetQueueAttributes", ALL, "arn:aws:iam::111122223333:root\\'},\\'Action\\':\\'SQS:*");
@@ -111,9 +108,8 @@ START_TEST(permissions_are_statements_of_the_policy)
     expect_done("RemovePermission", Q ",'Label':'a'");
     expect("GetQueueAttributes", ALL, "!Policy");
 }
-END_TEST
 
-START_TEST(a_message_is_hidden_until_it_is_deleted_or_its_time_is_up)
+TEST(a_message_is_hidden_until_it_is_deleted_or_its_time_is_up)
 {
     send_each("q", "abc", "");
     expect_bodies(Q, "a");
@@ -141,9 +137,8 @@ START_TEST(a_message_is_hidden_until_it_is_deleted_or_its_time_is_up)
     pass(1);
     expect_bodies(TEN, "a");
 }
-END_TEST
 
-START_TEST(a_delay_is_the_messages_own_or_the_queues)
+TEST(a_delay_is_the_messages_own_or_the_queues)
 {
     expect_done("SetQueueAttributes", SET_TO("'DelaySeconds':'2'"));
     send_each("q", "a", "");
@@ -156,9 +151,8 @@ START_TEST(a_delay_is_the_messages_own_or_the_queues)
     pass(1000);
     expect_bodies(TEN, "a");
 }
-END_TEST
 
-START_TEST(the_entries_of_a_batch_fail_alone)
+TEST(the_entries_of_a_batch_fail_alone)
 {
     expect("SendMessageBatch",
            Q ",'Entries':[{'Id':'1','MessageBody':'a'},{'Id':'2'},{'Id':'3','MessageBody':'b'},"
@@ -175,9 +169,8 @@ START_TEST(the_entries_of_a_batch_fail_alone)
            "{'Successful':[{'Id':'2'}],'Failed':[{'Id':'1'");
     expect("GetQueueAttributes", ALL, COUNTS(1, 0, 1));
 }
-END_TEST
 
-START_TEST(a_receive_gives_the_attributes_that_it_asks_for)
+TEST(a_receive_gives_the_attributes_that_it_asks_for)
 {
     send_each(
         "q", "a",
@@ -192,9 +185,8 @@ START_TEST(a_receive_gives_the_attributes_that_it_asks_for)
            "'MessageAttributes':{'z':{'BinaryValue':'AP8=','DataType':'Binary'}}");
     expect("ReceiveMessage", ALL, "'MessageGroupId':'g','AWSTraceHeader':'t'}");
 }
-END_TEST
 
-START_TEST(messages_expire_in_any_state)
+TEST(messages_expire_in_any_state)
 {
     uint64_t oldest_ms, second_ms;
 
@@ -216,9 +208,8 @@ START_TEST(messages_expire_in_any_state)
     pass(30000);
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_BODY) + keys_in(TABLE_QUEUE_TIMER), 0);
 }
-END_TEST
 
-START_TEST(a_purge_is_done_at_once_and_its_records_go_in_steps)
+TEST(a_purge_is_done_at_once_and_its_records_go_in_steps)
 {
     send_each("q", "abcdefgh", "");
     expect_bodies(Q, "a");
@@ -235,9 +226,8 @@ START_TEST(a_purge_is_done_at_once_and_its_records_go_in_steps)
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_BODY) + keys_in(TABLE_QUEUE_TIMER), 0);
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_COUNT), 2); /* The new queue's, and that of all. */
 }
-END_TEST
 
-START_TEST(a_queue_says_once_that_it_is_filling_and_then_is_full)
+TEST(a_queue_says_once_that_it_is_filling_and_then_is_full)
 {
     scope(queue_record_free) State__Queue *queue = NULL;
 
@@ -255,7 +245,6 @@ START_TEST(a_queue_says_once_that_it_is_filling_and_then_is_full)
     send_each("q", "b", "");
     ck_assert(!changed(CHANGE_QUEUE_FILLING, queue->seq));
 }
-END_TEST
 
 static int send_as(const char *arn, const struct queue_sender *sender, const char *body)
 {
@@ -276,7 +265,7 @@ static int send_as(const char *arn, const struct queue_sender *sender, const cha
            "\\'Condition\\':{\\'ArnLike\\':{\\'aws:SourceArn\\':\\'arn:aws:events:*:*:rule/"       \
            "a\\'}}}}'")
 
-START_TEST(other_services_send_as_the_policy_says)
+TEST(other_services_send_as_the_policy_says)
 {
     const struct queue_sender rule = {"events.amazonaws.com",
                                       .source_arn = "arn:aws:events:r:0:rule/a"};
@@ -297,9 +286,8 @@ START_TEST(other_services_send_as_the_policy_says)
     ck_assert_int_eq(send_as(ARN "q", &in_role, "e"), SEND_DENIED);
     expect_bodies(TEN, "bc");
 }
-END_TEST
 
-START_TEST(the_check_finds_that_a_key_is_missing)
+TEST(the_check_finds_that_a_key_is_missing, .rows = 8)
 {
     static const enum table tables[] = {TABLE_QUEUE,       TABLE_QUEUE_COUNT, TABLE_QUEUE_MESSAGE,
                                         TABLE_QUEUE_BODY,  TABLE_QUEUE_READY, TABLE_QUEUE_GROUP,
@@ -317,25 +305,5 @@ START_TEST(the_check_finds_that_a_key_is_missing)
     ck_assert_int_eq(tables_check(w.txn, &wrong), 0);
     ck_assert_ptr_nonnull(wrong);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("queue");
-
-    tcase_add_checked_fixture(tc, set_up, queues_close);
-    tcase_add_test(tc, a_queue_is_made_once_and_keeps_what_it_was_given);
-    tcase_add_test(tc, what_is_wrong_is_refused_by_name);
-    tcase_add_test(tc, lists_go_on_behind_their_pages);
-    tcase_add_test(tc, permissions_are_statements_of_the_policy);
-    tcase_add_test(tc, a_message_is_hidden_until_it_is_deleted_or_its_time_is_up);
-    tcase_add_test(tc, a_delay_is_the_messages_own_or_the_queues);
-    tcase_add_test(tc, the_entries_of_a_batch_fail_alone);
-    tcase_add_test(tc, a_receive_gives_the_attributes_that_it_asks_for);
-    tcase_add_test(tc, messages_expire_in_any_state);
-    tcase_add_test(tc, a_purge_is_done_at_once_and_its_records_go_in_steps);
-    tcase_add_test(tc, a_queue_says_once_that_it_is_filling_and_then_is_full);
-    tcase_add_test(tc, other_services_send_as_the_policy_says);
-    tcase_add_loop_test(tc, the_check_finds_that_a_key_is_missing, 0, 8);
-    return run_cases("queue", tc);
-}
+SUITE(.set_up = set_up, .tear_down = queues_close);

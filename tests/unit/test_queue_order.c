@@ -22,7 +22,7 @@ static void set_up(void)
     expect_done("CreateQueue", "'QueueName':'q','Attributes':{" REDRIVE("dead", "\\'1\\'") "}");
 }
 
-START_TEST(a_group_gives_nothing_while_one_of_its_messages_is_in_flight)
+TEST(a_group_gives_nothing_while_one_of_its_messages_is_in_flight)
 {
     send_each("f.fifo", "ab", IN("one"));
     send_each("f.fifo", "x", IN("two"));
@@ -39,9 +39,8 @@ START_TEST(a_group_gives_nothing_while_one_of_its_messages_is_in_flight)
     expect("SendMessage", F ",'MessageBody':'a'", "MissingParameter");
     expect("SendMessage", F ",'MessageBody':'a','DelaySeconds':1" IN("one"), "DelaySeconds");
 }
-END_TEST
 
-START_TEST(a_repetition_is_not_delivered_for_five_minutes)
+TEST(a_repetition_is_not_delivered_for_five_minutes)
 {
     scope(text_free) char *first = mem_string(sqs("SendMessage", F ",'MessageBody':'a'" IN("one")));
 
@@ -64,9 +63,8 @@ START_TEST(a_repetition_is_not_delivered_for_five_minutes)
     expect_done("SetQueueAttributes", F ",'Attributes':{'ContentBasedDeduplication':'false'}");
     expect("SendMessage", F ",'MessageBody':'a'" IN("one"), "MessageDeduplicationId provided");
 }
-END_TEST
 
-START_TEST(an_attempt_is_repeated_until_its_messages_change)
+TEST(an_attempt_is_repeated_until_its_messages_change)
 {
     scope(text_free) char *first = NULL;
 
@@ -80,7 +78,6 @@ START_TEST(an_attempt_is_repeated_until_its_messages_change)
     expect_done("DeleteMessage", F ",'ReceiptHandle':$a");
     expect_bodies(F TEN ",'ReceiveRequestAttemptId':'1'", "");
 }
-END_TEST
 
 /* Each is received once, and is then a dead letter. */
 static void let_fail(const char *letters)
@@ -90,7 +87,7 @@ static void let_fail(const char *letters)
     expect_bodies("'QueueUrl':'q'" TEN, "");
 }
 
-START_TEST(a_dead_letter_keeps_its_id_and_its_age)
+TEST(a_dead_letter_keeps_its_id_and_its_age)
 {
     char id[60];
 
@@ -110,9 +107,8 @@ START_TEST(a_dead_letter_keeps_its_id_and_its_age)
     expect_done("DeleteQueue", "'QueueUrl':'dead'");
     expect_bodies("'QueueUrl':'q'", "b");
 }
-END_TEST
 
-START_TEST(a_dead_letter_queue_has_to_exist_and_to_agree)
+TEST(a_dead_letter_queue_has_to_exist_and_to_agree)
 {
     expect("ListDeadLetterSourceQueues", "'QueueUrl':'dead','MaxResults':1",
            "{'queueUrls':['http://m/000000000000/q']}");
@@ -135,9 +131,8 @@ START_TEST(a_dead_letter_queue_has_to_exist_and_to_agree)
     expect_done("SetQueueAttributes", "'QueueUrl':'q','Attributes':{'RedrivePolicy':''}");
     expect("ListDeadLetterSourceQueues", "'QueueUrl':'dead'", "!/q'");
 }
-END_TEST
 
-START_TEST(a_task_moves_messages_back_at_its_rate)
+TEST(a_task_moves_messages_back_at_its_rate)
 {
     scope(text_free) char *handle = NULL;
 
@@ -163,9 +158,8 @@ START_TEST(a_task_moves_messages_back_at_its_rate)
     expect("ListMessageMoveTasks", FROM_DEAD, "!CANCELLED");
     expect("ListMessageMoveTasks", FROM_DEAD ",'MaxResults':2", "CANCELLED");
 }
-END_TEST
 
-START_TEST(a_task_that_cannot_go_on_says_why_and_loses_nothing)
+TEST(a_task_that_cannot_go_on_says_why_and_loses_nothing)
 {
     let_fail("a");
     send_each("dead", "b", "");
@@ -178,10 +172,9 @@ START_TEST(a_task_that_cannot_go_on_says_why_and_loses_nothing)
     expect_bodies("'QueueUrl':'q'" TEN, "a");
     expect_bodies("'QueueUrl':'dead'" TEN, "b");
 }
-END_TEST
 
 /* Whoever starts the task needs sqs:SendMessage only on the queues that are sources then. */
-START_TEST(a_task_sends_nothing_to_a_queue_that_is_no_source_any_more)
+TEST(a_task_sends_nothing_to_a_queue_that_is_no_source_any_more)
 {
     let_fail("a");
     expect_done("CreateQueue", "'QueueName':'own','Attributes':{" REDRIVE("dead", "1") "}");
@@ -194,9 +187,8 @@ START_TEST(a_task_sends_nothing_to_a_queue_that_is_no_source_any_more)
     pass(0);
     expect_bodies("'QueueUrl':'q'" TEN, "a");
 }
-END_TEST
 
-START_TEST(a_group_keeps_its_order_through_a_dead_letter_queue)
+TEST(a_group_keeps_its_order_through_a_dead_letter_queue)
 {
     expect_done("SetQueueAttributes", F ",'Attributes':{" REDRIVE("dead.fifo", "1") "}");
     send_each("f.fifo", "abc", IN("one"));
@@ -208,7 +200,6 @@ START_TEST(a_group_keeps_its_order_through_a_dead_letter_queue)
     expect_done("DeleteMessage", F ",'ReceiptHandle':$c");
     expect_bodies(F TEN, "ab");
 }
-END_TEST
 
 static void do_anything(struct rng *rng)
 {
@@ -244,7 +235,7 @@ static void do_anything(struct rng *rng)
 }
 
 /* The tables are checked after each command. */
-START_TEST(the_tables_hold_whatever_is_done)
+TEST(the_tables_hold_whatever_is_done, .rows = 4)
 {
     struct rng rng;
 
@@ -256,22 +247,5 @@ START_TEST(the_tables_hold_whatever_is_done)
     pass(15 * UINT64_C(86400000));
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_BODY) + keys_in(TABLE_QUEUE_TIMER), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("order");
-
-    tcase_add_checked_fixture(tc, set_up, queues_close);
-    tcase_add_test(tc, a_group_gives_nothing_while_one_of_its_messages_is_in_flight);
-    tcase_add_test(tc, a_repetition_is_not_delivered_for_five_minutes);
-    tcase_add_test(tc, an_attempt_is_repeated_until_its_messages_change);
-    tcase_add_test(tc, a_dead_letter_keeps_its_id_and_its_age);
-    tcase_add_test(tc, a_dead_letter_queue_has_to_exist_and_to_agree);
-    tcase_add_test(tc, a_task_moves_messages_back_at_its_rate);
-    tcase_add_test(tc, a_task_that_cannot_go_on_says_why_and_loses_nothing);
-    tcase_add_test(tc, a_task_sends_nothing_to_a_queue_that_is_no_source_any_more);
-    tcase_add_test(tc, a_group_keeps_its_order_through_a_dead_letter_queue);
-    tcase_add_loop_test(tc, the_tables_hold_whatever_is_done, 0, 4);
-    return run_cases("queue_order", tc);
-}
+SUITE(.set_up = set_up, .tear_down = queues_close);

@@ -125,7 +125,7 @@ static uint64_t empty_at(struct server *server)
     return count;
 }
 
-START_TEST(an_empty_receive_counts_once_at_the_manager_that_was_asked)
+TEST(an_empty_receive_counts_once_at_the_manager_that_was_asked)
 {
     send_after(leader(), 0);
     receive(leader(), 1);
@@ -138,9 +138,8 @@ START_TEST(an_empty_receive_counts_once_at_the_manager_that_was_asked)
     ck_assert_uint_eq(empty_at(follower()), 2U + receivers[0].has_message);
     ck_assert_uint_eq(empty_at(follower()), 0);
 }
-END_TEST
 
-START_TEST(a_thousand_polls_cost_the_leader_nothing_from_their_beginning_to_their_end)
+TEST(a_thousand_polls_cost_the_leader_nothing_from_their_beginning_to_their_end)
 {
     uint64_t index = last_index(), began_ms;
     size_t idle_frames;
@@ -160,9 +159,8 @@ START_TEST(a_thousand_polls_cost_the_leader_nothing_from_their_beginning_to_thei
     ck_assert_uint_eq(forwards, 0);
     ck_assert_uint_le(frames, idle_frames + 4); /* A heartbeat more or less. */
 }
-END_TEST
 
-START_TEST(a_message_wakes_one_poll_and_costs_two_entries)
+TEST(a_message_wakes_one_poll_and_costs_two_entries)
 {
     uint64_t index = last_index();
 
@@ -182,9 +180,8 @@ START_TEST(a_message_wakes_one_poll_and_costs_two_entries)
     ck_assert_uint_eq(answered_count, 21);
     ck_assert_uint_eq(last_index(), index + 42);
 }
-END_TEST
 
-START_TEST(a_poll_does_not_wait_for_a_heartbeat)
+TEST(a_poll_does_not_wait_for_a_heartbeat, .rows = 2)
 {
     for (int i = 0; i < 5; i++) {
         const struct receiver *receiver = receive(server_of(_i), 20);
@@ -195,9 +192,8 @@ START_TEST(a_poll_does_not_wait_for_a_heartbeat)
         ck_assert(receiver->has_message);
     }
 }
-END_TEST
 
-START_TEST(a_receive_that_does_not_wait_sees_what_was_sent_and_writes_nothing_otherwise)
+TEST(a_receive_that_does_not_wait_sees_what_was_sent_and_writes_nothing_otherwise, .rows = 2)
 {
     struct server *behind = follower();
     uint64_t index = last_index();
@@ -213,9 +209,8 @@ START_TEST(a_receive_that_does_not_wait_sees_what_was_sent_and_writes_nothing_ot
     run(200);
     ck_assert(one->has_message);
 }
-END_TEST
 
-START_TEST(a_poll_whose_client_has_gone_takes_no_message)
+TEST(a_poll_whose_client_has_gone_takes_no_message, .rows = 2)
 {
     struct receiver *gone = receive(server_of(_i), 20), *staying = receive(server_of(_i), 20);
 
@@ -226,9 +221,8 @@ START_TEST(a_poll_whose_client_has_gone_takes_no_message)
     ck_assert(gone->answered_ms && !gone->has_message);
     ck_assert(staying->has_message);
 }
-END_TEST
 
-START_TEST(the_queue_says_how_long_a_poll_waits_and_its_deletion_ends_that)
+TEST(the_queue_says_how_long_a_poll_waits_and_its_deletion_ends_that, .rows = 2)
 {
     Ecs__MapEntry wait = ECS__MAP_ENTRY__INIT, *list = &wait;
     Sqs__SetQueueAttributesRequest set = SQS__SET_QUEUE_ATTRIBUTES_REQUEST__INIT;
@@ -248,9 +242,8 @@ START_TEST(the_queue_says_how_long_a_poll_waits_and_its_deletion_ends_that)
     run(20);
     ck_assert_str_eq(receiver->call.result->problem->name, SQS_NO_QUEUE);
 }
-END_TEST
 
-START_TEST(a_new_queue_is_found_by_a_follower_that_lacks_it)
+TEST(a_new_queue_is_found_by_a_follower_that_lacks_it)
 {
     struct server *behind = follower();
     const struct receiver *receiver;
@@ -264,9 +257,8 @@ START_TEST(a_new_queue_is_found_by_a_follower_that_lacks_it)
     ck_assert_int_eq(receiver->call.outcome, CALL_DONE);
     ck_assert_ptr_null(receiver->call.result->problem);
 }
-END_TEST
 
-START_TEST(the_next_leader_ends_a_delay_for_a_poll_that_has_stayed)
+TEST(the_next_leader_ends_a_delay_for_a_poll_that_has_stayed)
 {
     const struct receiver *receiver = receive(follower(), 20);
     uint64_t sent_ms = now_ms;
@@ -277,9 +269,8 @@ START_TEST(the_next_leader_ends_a_delay_for_a_poll_that_has_stayed)
     ck_assert(receiver->has_message);
     ck_assert_uint_ge(receiver->answered_ms, sent_ms + 2000);
 }
-END_TEST
 
-START_TEST(a_manager_that_is_cut_off_does_not_say_that_there_is_nothing)
+TEST(a_manager_that_is_cut_off_does_not_say_that_there_is_nothing, .rows = 2)
 {
     struct server *alone = server_of(_i);
     const struct receiver *receiver = receive(alone, 2);
@@ -288,9 +279,8 @@ START_TEST(a_manager_that_is_cut_off_does_not_say_that_there_is_nothing)
     run(2100);
     ck_assert(receiver->answered_ms && receiver->call.outcome == CALL_NO_LEADER);
 }
-END_TEST
 
-START_TEST(one_poll_too_many_is_refused_and_other_calls_are_not)
+TEST(one_poll_too_many_is_refused_and_other_calls_are_not)
 {
     for (size_t i = 0; i <= LIMIT_API_POLLS; i++)
         receive(leader(), 20);
@@ -299,24 +289,5 @@ START_TEST(one_poll_too_many_is_refused_and_other_calls_are_not)
     ck_assert_str_eq(receivers[LIMIT_API_POLLS].call.result->problem->name, SQS_THROTTLED);
     create_cluster(leader(), "still");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("polls");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_test(tc, a_thousand_polls_cost_the_leader_nothing_from_their_beginning_to_their_end);
-    tcase_add_test(tc, a_message_wakes_one_poll_and_costs_two_entries);
-    tcase_add_loop_test(tc, a_poll_does_not_wait_for_a_heartbeat, 0, 2);
-    tcase_add_loop_test(
-        tc, a_receive_that_does_not_wait_sees_what_was_sent_and_writes_nothing_otherwise, 0, 2);
-    tcase_add_loop_test(tc, a_poll_whose_client_has_gone_takes_no_message, 0, 2);
-    tcase_add_loop_test(tc, the_queue_says_how_long_a_poll_waits_and_its_deletion_ends_that, 0, 2);
-    tcase_add_test(tc, a_new_queue_is_found_by_a_follower_that_lacks_it);
-    tcase_add_test(tc, the_next_leader_ends_a_delay_for_a_poll_that_has_stayed);
-    tcase_add_loop_test(tc, a_manager_that_is_cut_off_does_not_say_that_there_is_nothing, 0, 2);
-    tcase_add_test(tc, one_poll_too_many_is_refused_and_other_calls_are_not);
-    tcase_add_test(tc, an_empty_receive_counts_once_at_the_manager_that_was_asked);
-    return run_cases("queue_polls", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

@@ -1,6 +1,6 @@
 #include "tests/unit/raft_world.h"
 
-START_TEST(what_is_submitted_is_applied_everywhere_in_order)
+TEST(what_is_submitted_is_applied_everywhere_in_order)
 {
     open_all(3);
     write_to(elect(2000), "one ");
@@ -9,9 +9,8 @@ START_TEST(what_is_submitted_is_applied_everywhere_in_order)
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two ");
 }
-END_TEST
 
-START_TEST(what_was_applied_survives_a_crash_of_all)
+TEST(what_was_applied_survives_a_crash_of_all)
 {
     open_all(3);
     write_to(elect(2000), "one ");
@@ -26,9 +25,8 @@ START_TEST(what_was_applied_survives_a_crash_of_all)
     for (size_t i = 0; i < server_count; i++) /* Nothing is applied twice. */
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two ");
 }
-END_TEST
 
-START_TEST(a_cut_leader_commits_nothing_and_its_entries_give_way)
+TEST(a_cut_leader_commits_nothing_and_its_entries_give_way)
 {
     struct server *old, *new;
 
@@ -47,9 +45,8 @@ START_TEST(a_cut_leader_commits_nothing_and_its_entries_give_way)
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "kept ");
 }
-END_TEST
 
-START_TEST(a_server_that_returns_does_not_disturb_the_leader)
+TEST(a_server_that_returns_does_not_disturb_the_leader)
 {
     struct server *first, *other;
     uint64_t term;
@@ -65,7 +62,6 @@ START_TEST(a_server_that_returns_does_not_disturb_the_leader)
     ck_assert_ptr_eq(leader(), first); /* Pre-vote, Raft 9.6. */
     ck_assert_uint_eq(raft_node_term(first->node), term);
 }
-END_TEST
 
 static uint64_t read_round, read_index;
 
@@ -74,7 +70,7 @@ static void begin_read(struct server *server)
     ck_assert_int_eq(raft_node_read(server->node, &read_round, &read_index), 0);
 }
 
-START_TEST(a_read_needs_a_majority)
+TEST(a_read_needs_a_majority)
 {
     struct server *first;
 
@@ -89,9 +85,8 @@ START_TEST(a_read_needs_a_majority)
     run(1000);
     ck_assert(!raft_node_read_confirmed(first->node, read_round));
 }
-END_TEST
 
-START_TEST(a_lost_connection_to_the_leader_brings_an_early_election)
+TEST(a_lost_connection_to_the_leader_brings_an_early_election)
 {
     struct server *old;
 
@@ -105,10 +100,9 @@ START_TEST(a_lost_connection_to_the_leader_brings_an_early_election)
     (void)elect(100);
     ck_assert_ptr_ne(leader(), old);
 }
-END_TEST
 
 /* A dying leader's connections break one by one. Workers are told who will follow it. */
-START_TEST(the_first_in_rank_follows_a_leader_that_others_heard_for_longer)
+TEST(the_first_in_rank_follows_a_leader_that_others_heard_for_longer)
 {
     open_all(3);
     for (int i = 0; i < 20; i++) {
@@ -126,10 +120,9 @@ START_TEST(the_first_in_rank_follows_a_leader_that_others_heard_for_longer)
         old->cut = false;
     }
 }
-END_TEST
 
 /* Nobody reports a broken connection: the power is gone, or a switch swallows what is sent. */
-START_TEST(a_leader_that_falls_silent_is_followed_after_one_election_timeout)
+TEST(a_leader_that_falls_silent_is_followed_after_one_election_timeout)
 {
     open_all(3);
     for (int i = 0; i < 20; i++) {
@@ -145,10 +138,9 @@ START_TEST(a_leader_that_falls_silent_is_followed_after_one_election_timeout)
         old->cut = false;
     }
 }
-END_TEST
 
 /* As disks do that all managers of a machine share. */
-START_TEST(a_leader_is_not_deposed_since_all_were_held_up)
+TEST(a_leader_is_not_deposed_since_all_were_held_up)
 {
     struct server *first;
     uint64_t term;
@@ -169,9 +161,8 @@ START_TEST(a_leader_is_not_deposed_since_all_were_held_up)
         ck_assert_uint_eq(raft_node_term(first->node), term);
     }
 }
-END_TEST
 
-START_TEST(who_was_held_up_still_follows_a_leader_that_is_lost)
+TEST(who_was_held_up_still_follows_a_leader_that_is_lost)
 {
     struct server *old;
 
@@ -185,9 +176,8 @@ START_TEST(who_was_held_up_still_follows_a_leader_that_is_lost)
     (void)elect(340);
     ck_assert_ptr_ne(leader(), old);
 }
-END_TEST
 
-START_TEST(a_flapping_connection_deposes_nobody)
+TEST(a_flapping_connection_deposes_nobody)
 {
     struct server *first;
     uint64_t term;
@@ -203,9 +193,8 @@ START_TEST(a_flapping_connection_deposes_nobody)
     ck_assert_ptr_eq(leader(), first);
     ck_assert_uint_eq(raft_node_term(first->node), term);
 }
-END_TEST
 
-START_TEST(a_sole_voter_never_leads_one_term_twice) /* Rule 5. */
+TEST(a_sole_voter_never_leads_one_term_twice) /* Rule 5. */
 {
     uint64_t term;
 
@@ -219,7 +208,6 @@ START_TEST(a_sole_voter_never_leads_one_term_twice) /* Rule 5. */
     ck_assert_uint_gt(raft_node_term(servers[0].node), term);
     ck_assert_str_eq(buffer_text(&servers[0].applied), "one ");
 }
-END_TEST
 
 static struct bytes stale_frame;
 
@@ -246,7 +234,7 @@ static void give_stale_append(struct server *to, uint64_t from, uint64_t term, u
     turn(to, receive_stale);
 }
 
-START_TEST(an_append_of_an_older_term_gets_an_answer_that_acknowledges_nothing) /* Rule 1. */
+TEST(an_append_of_an_older_term_gets_an_answer_that_acknowledges_nothing) /* Rule 1. */
 {
     struct server *first, *other;
     bool answered = false;
@@ -266,14 +254,13 @@ START_TEST(an_append_of_an_older_term_gets_an_answer_that_acknowledges_nothing) 
     }
     ck_assert(answered);
 }
-END_TEST
 
 static bool lose_results(const Peer__PeerFrame *frame)
 {
     return frame->body_case != PEER__PEER_FRAME__BODY_APPEND_RESULT;
 }
 
-START_TEST(repeated_entries_are_stored_once)
+TEST(repeated_entries_are_stored_once)
 {
     open_all(3);
     write_to(elect(2000), "one ");
@@ -286,9 +273,8 @@ START_TEST(repeated_entries_are_stored_once)
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two ");
 }
-END_TEST
 
-START_TEST(the_first_configuration_is_for_an_empty_log_only)
+TEST(the_first_configuration_is_for_an_empty_log_only)
 {
     const struct member *found;
     uint64_t index;
@@ -307,7 +293,6 @@ START_TEST(the_first_configuration_is_for_an_empty_log_only)
     ck_assert_str_eq(found[2].name, "m3");
     ck_assert_int_eq(found[2].role, MEMBER_VOTER);
 }
-END_TEST
 
 /* ---- a peer that does not answer */
 
@@ -345,7 +330,7 @@ static void watch(uint64_t for_ms)
     }
 }
 
-START_TEST(a_peer_that_does_not_answer_is_sent_little_and_catches_up_in_steps)
+TEST(a_peer_that_does_not_answer_is_sent_little_and_catches_up_in_steps)
 {
     struct server *first, *other;
 
@@ -369,7 +354,6 @@ START_TEST(a_peer_that_does_not_answer_is_sent_little_and_catches_up_in_steps)
     ck_assert_uint_eq(raft_node_last_index(other->node), raft_node_last_index(first->node));
     ck_assert_uint_eq(raft_node_applied_index(other->node), raft_node_applied_index(first->node));
 }
-END_TEST
 
 /* ---- a disk that does not take what it should */
 
@@ -384,7 +368,7 @@ static void turn_without_commit(struct server *server, action also)
     send_held(server);
 }
 
-START_TEST(a_leader_whose_disk_hangs_leads_no_longer)
+TEST(a_leader_whose_disk_hangs_leads_no_longer)
 {
     struct server *first, *new;
     struct raft_node *hung;
@@ -411,7 +395,6 @@ START_TEST(a_leader_whose_disk_hangs_leads_no_longer)
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two three ");
 }
-END_TEST
 
 /* As run(), but nothing that must be committed fits on the disk of one: it opens its node again. */
 static void run_with_a_full_disk(struct server *full, uint64_t for_ms)
@@ -434,7 +417,7 @@ static void run_with_a_full_disk(struct server *full, uint64_t for_ms)
     }
 }
 
-START_TEST(a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody)
+TEST(a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody)
 {
     struct server *first, *new;
     uint64_t term;
@@ -463,31 +446,5 @@ START_TEST(a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody)
     for (size_t i = 0; i < server_count; i++)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two three ");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_submitted_is_applied_everywhere_in_order);
-    tcase_add_test(tc, what_was_applied_survives_a_crash_of_all);
-    tcase_add_test(tc, a_cut_leader_commits_nothing_and_its_entries_give_way);
-    tcase_add_test(tc, a_server_that_returns_does_not_disturb_the_leader);
-    tcase_add_test(tc, a_read_needs_a_majority);
-    tcase_add_test(tc, a_lost_connection_to_the_leader_brings_an_early_election);
-    tcase_add_test(tc, the_first_in_rank_follows_a_leader_that_others_heard_for_longer);
-    tcase_add_test(tc, a_leader_that_falls_silent_is_followed_after_one_election_timeout);
-    tcase_add_test(tc, a_leader_is_not_deposed_since_all_were_held_up);
-    tcase_add_test(tc, who_was_held_up_still_follows_a_leader_that_is_lost);
-    tcase_add_test(tc, a_flapping_connection_deposes_nobody);
-    tcase_add_test(tc, a_sole_voter_never_leads_one_term_twice);
-    tcase_add_test(tc, an_append_of_an_older_term_gets_an_answer_that_acknowledges_nothing);
-    tcase_add_test(tc, repeated_entries_are_stored_once);
-    tcase_add_test(tc, the_first_configuration_is_for_an_empty_log_only);
-    tcase_add_test(tc, a_peer_that_does_not_answer_is_sent_little_and_catches_up_in_steps);
-    tcase_add_test(tc, a_leader_whose_disk_hangs_leads_no_longer);
-    tcase_add_test(tc, a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody);
-    return run_cases("raft_node", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

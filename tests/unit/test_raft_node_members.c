@@ -21,7 +21,7 @@ static void hand_over(struct server *server)
     outcome = raft_node_transfer(server->node, target);
 }
 
-START_TEST(one_manager_grows_to_three_and_loses_its_first)
+TEST(one_manager_grows_to_three_and_loses_its_first)
 {
     struct server *first;
 
@@ -46,9 +46,8 @@ START_TEST(one_manager_grows_to_three_and_loses_its_first)
     ck_assert_str_eq(buffer_text(&servers[2].applied), "one two ");
     ck_assert_str_eq(buffer_text(&first->applied), "one ");
 }
-END_TEST
 
-START_TEST(a_joining_manager_waits_and_disturbs_nobody)
+TEST(a_joining_manager_waits_and_disturbs_nobody)
 {
     open_all(3);
     (void)elect(2000);
@@ -58,9 +57,8 @@ START_TEST(a_joining_manager_waits_and_disturbs_nobody)
     ck_assert_uint_eq(raft_node_last_index(servers[3].node), 0);
     ck_assert(!raft_node_is_member(servers[3].node));
 }
-END_TEST
 
-START_TEST(one_change_at_a_time)
+TEST(one_change_at_a_time)
 {
     struct server *first;
 
@@ -78,7 +76,6 @@ START_TEST(one_change_at_a_time)
     turn(first, demote);
     ck_assert_int_eq(outcome, 0);
 }
-END_TEST
 
 static bool lose_all(const Peer__PeerFrame *frame)
 {
@@ -86,7 +83,7 @@ static bool lose_all(const Peer__PeerFrame *frame)
     return false;
 }
 
-START_TEST(nothing_changes_before_an_entry_of_the_term_is_committed) /* Rule 2. */
+TEST(nothing_changes_before_an_entry_of_the_term_is_committed) /* Rule 2. */
 {
     struct server *first = NULL;
 
@@ -104,9 +101,8 @@ START_TEST(nothing_changes_before_an_entry_of_the_term_is_committed) /* Rule 2. 
     ck_assert_int_eq(outcome, RAFT_NODE_BUSY);
     ck_assert_int_eq(raft_node_read(first->node, &changed_at, &changed_at), RAFT_NODE_NOT_LEADER);
 }
-END_TEST
 
-START_TEST(what_makes_no_sense_is_told_apart)
+TEST(what_makes_no_sense_is_told_apart)
 {
     struct server *first;
 
@@ -131,7 +127,6 @@ START_TEST(what_makes_no_sense_is_told_apart)
     turn(first, leave_out);
     ck_assert_int_eq(outcome, RAFT_NODE_LAST_VOTER);
 }
-END_TEST
 
 static bool is_held_at(const struct server *server, uint64_t id)
 {
@@ -141,7 +136,7 @@ static bool is_held_at(const struct server *server, uint64_t id)
     return member_find(members, count, id)->held;
 }
 
-START_TEST(who_is_held_back_is_so_everywhere_after_a_restart_too_until_it_is_assigned_a_role)
+TEST(who_is_held_back_is_so_everywhere_after_a_restart_too_until_it_is_assigned_a_role)
 {
     struct server *first, *other;
 
@@ -166,9 +161,8 @@ START_TEST(who_is_held_back_is_so_everywhere_after_a_restart_too_until_it_is_ass
     ck_assert_int_eq(role_at(other, other->id), MEMBER_VOTER);
     ck_assert(!is_held_at(other, other->id));
 }
-END_TEST
 
-START_TEST(leadership_is_handed_to_whom_it_is_meant_for)
+TEST(leadership_is_handed_to_whom_it_is_meant_for)
 {
     struct server *first, *other;
 
@@ -183,7 +177,6 @@ START_TEST(leadership_is_handed_to_whom_it_is_meant_for)
     run(30);
     ck_assert_ptr_eq(leader(), other);
 }
-END_TEST
 
 static uint64_t told;
 
@@ -205,7 +198,7 @@ static bool is_timeout_now(const Peer__PeerFrame *frame)
     return true;
 }
 
-START_TEST(a_target_that_is_behind_is_waited_for_and_then_given_up) /* Rule 12. */
+TEST(a_target_that_is_behind_is_waited_for_and_then_given_up) /* Rule 12. */
 {
     struct server *first, *other;
 
@@ -237,9 +230,8 @@ START_TEST(a_target_that_is_behind_is_waited_for_and_then_given_up) /* Rule 12. 
     run(300);
     ck_assert_str_eq(buffer_text(&other->applied), "one two ");
 }
-END_TEST
 
-START_TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
+TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
 {
     struct server *first, *other;
 
@@ -260,9 +252,8 @@ START_TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
     run(150);
     ck_assert(raft_node_ready(first->node));
 }
-END_TEST
 
-START_TEST(a_target_that_catches_up_in_time_leads)
+TEST(a_target_that_catches_up_in_time_leads)
 {
     struct server *first, *other;
 
@@ -280,9 +271,8 @@ START_TEST(a_target_that_catches_up_in_time_leads)
     ck_assert_ptr_eq(leader(), other);
     ck_assert_str_eq(buffer_text(&other->applied), "one ");
 }
-END_TEST
 
-START_TEST(a_server_that_does_not_know_that_it_votes_does_so) /* Rule 10. */
+TEST(a_server_that_does_not_know_that_it_votes_does_so) /* Rule 10. */
 {
     struct server *first;
 
@@ -302,9 +292,8 @@ START_TEST(a_server_that_does_not_know_that_it_votes_does_so) /* Rule 10. */
     ck_assert_int_eq(role_at(joiner, joiner->id), MEMBER_VOTER);
     ck_assert_str_eq(buffer_text(&joiner->applied), "one two ");
 }
-END_TEST
 
-START_TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, told a restart. */
+TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, told a restart. */
 {
     struct server *first, *other;
     uint64_t term;
@@ -322,14 +311,13 @@ START_TEST(whoever_is_left_the_only_voter_leads_a_new_term) /* Rule 5, told a re
     ck_assert(raft_node_leads(other->node));
     ck_assert_uint_gt(raft_node_term(other->node), term);
 }
-END_TEST
 
 static bool is_no_answer(const Peer__PeerFrame *frame)
 {
     return frame->body_case != PEER__PEER_FRAME__BODY_APPEND_RESULT;
 }
 
-START_TEST(a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down) /* Rule 17. */
+TEST(a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down) /* Rule 17. */
 {
     struct server *first;
 
@@ -346,10 +334,9 @@ START_TEST(a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down) /*
     run(500);
     ck_assert_str_eq(buffer_text(&first->applied), "on ");
 }
-END_TEST
 
 /* It was cut off when it was removed, and thinks that it still votes. */
-START_TEST(a_removed_manager_disturbs_nobody)
+TEST(a_removed_manager_disturbs_nobody)
 {
     struct server *first, *other;
     uint64_t term;
@@ -374,28 +361,5 @@ START_TEST(a_removed_manager_disturbs_nobody)
     ck_assert_ptr_ne(leader(), other);
     ck_assert_str_eq(buffer_text(&leader()->applied), "one ");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_members");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, one_manager_grows_to_three_and_loses_its_first);
-    tcase_add_test(tc, a_joining_manager_waits_and_disturbs_nobody);
-    tcase_add_test(tc, one_change_at_a_time);
-    tcase_add_test(tc, nothing_changes_before_an_entry_of_the_term_is_committed);
-    tcase_add_test(tc, what_makes_no_sense_is_told_apart);
-    tcase_add_test(
-        tc, who_is_held_back_is_so_everywhere_after_a_restart_too_until_it_is_assigned_a_role);
-    tcase_add_test(tc, leadership_is_handed_to_whom_it_is_meant_for);
-    tcase_add_test(tc, a_target_that_is_behind_is_waited_for_and_then_given_up);
-    tcase_add_test(tc, a_leader_that_has_stopped_before_an_entry_hands_on);
-    tcase_add_test(tc, a_target_that_catches_up_in_time_leads);
-    tcase_add_test(tc, a_server_that_does_not_know_that_it_votes_does_so);
-    tcase_add_test(tc, whoever_is_left_the_only_voter_leads_a_new_term);
-    tcase_add_test(tc, a_leader_that_made_itself_a_standby_and_hears_no_voter_steps_down);
-    tcase_add_test(tc, a_removed_manager_disturbs_nobody);
-    return run_cases("raft_node", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

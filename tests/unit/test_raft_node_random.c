@@ -309,7 +309,7 @@ static void world(uint64_t seed)
     tear_down();
 }
 
-START_TEST(whatever_happens_the_log_is_one_and_goes_on)
+TEST(whatever_happens_the_log_is_one_and_goes_on, .rows = SEEDS / 10)
 {
     const char *only = getenv("SEED");
 
@@ -320,13 +320,5 @@ START_TEST(whatever_happens_the_log_is_one_and_goes_on)
     for (uint64_t seed = (uint64_t)_i * 10 + 1; seed <= (uint64_t)_i * 10 + 10; seed++)
         world(seed);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_random");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_loop_test(tc, whatever_happens_the_log_is_one_and_goes_on, 0, SEEDS / 10);
-    return run_cases("raft_node_random", tc);
-}
+SUITE(.timeout_s = 60);

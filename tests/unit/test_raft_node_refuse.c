@@ -65,7 +65,7 @@ static struct server *follower_after_a_write(void)
     return next_of(leader());
 }
 
-START_TEST(an_append_of_a_second_leader_of_the_term_is_refused)
+TEST(an_append_of_a_second_leader_of_the_term_is_refused)
 {
     struct server *other = follower_after_a_write();
     Peer__Append append = PEER__APPEND__INIT;
@@ -74,9 +74,8 @@ START_TEST(an_append_of_a_second_leader_of_the_term_is_refused)
     refuses_append(leader(), other->id, &append);
     all_is_well();
 }
-END_TEST
 
-START_TEST(an_append_that_contradicts_what_is_committed_is_refused)
+TEST(an_append_that_contradicts_what_is_committed_is_refused)
 {
     struct server *other = follower_after_a_write();
     Peer__Append append = PEER__APPEND__INIT;
@@ -96,9 +95,8 @@ START_TEST(an_append_that_contradicts_what_is_committed_is_refused)
     refuses_append(other, leader()->id, &append); /* Within it. */
     all_is_well();
 }
-END_TEST
 
-START_TEST(an_append_that_makes_no_sense_is_refused)
+TEST(an_append_that_makes_no_sense_is_refused)
 {
     static const uint8_t short_configuration[] = {1, 3, 0, 0, 0, 0, 0, 0, 0, 1};
     static const struct {
@@ -138,9 +136,8 @@ START_TEST(an_append_that_makes_no_sense_is_refused)
     }
     all_is_well();
 }
-END_TEST
 
-START_TEST(an_answer_about_entries_that_never_were_is_refused)
+TEST(an_answer_about_entries_that_never_were_is_refused)
 {
     struct server *other = follower_after_a_write();
     uint64_t last = raft_node_last_index(leader()->node);
@@ -152,9 +149,8 @@ START_TEST(an_answer_about_entries_that_never_were_is_refused)
     refuses_result(leader(), other->id, last, UINT64_MAX);
     all_is_well();
 }
-END_TEST
 
-START_TEST(a_vote_that_nobody_asked_for_is_refused)
+TEST(a_vote_that_nobody_asked_for_is_refused)
 {
     struct server *other = follower_after_a_write();
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
@@ -171,7 +167,6 @@ START_TEST(a_vote_that_nobody_asked_for_is_refused)
     refuses(other, leader()->id, &frame);
     all_is_well();
 }
-END_TEST
 
 static void receive_taken(struct server *server)
 {
@@ -209,7 +204,7 @@ static void give_ticket(struct server *to, uint64_t from, uint64_t term, uint64_
     give(to, &frame);
 }
 
-START_TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
+TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
 {
     struct server *other = follower_after_a_write(), *first = leader();
     uint64_t term = raft_node_term(first->node) + 1, from, index, last;
@@ -230,19 +225,5 @@ START_TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
     ck_assert_uint_eq(raft_node_leader(first->node), other->id);
     ck_assert(!raft_node_snapshot_wanted(first->node, &from, &index));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_refuse");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, an_append_of_a_second_leader_of_the_term_is_refused);
-    tcase_add_test(tc, an_append_that_contradicts_what_is_committed_is_refused);
-    tcase_add_test(tc, an_append_that_makes_no_sense_is_refused);
-    tcase_add_test(tc, an_answer_about_entries_that_never_were_is_refused);
-    tcase_add_test(tc, a_vote_that_nobody_asked_for_is_refused);
-    tcase_add_test(tc, a_ticket_for_what_has_been_committed_since_is_not_used);
-    return run_cases("raft_node_refuse", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

@@ -84,7 +84,7 @@ static void tear_all_down(void)
     ck_assert_int_eq(rmdir(home), 0);
 }
 
-START_TEST(it_leads_alone_from_what_the_backup_has)
+TEST(it_leads_alone_from_what_the_backup_has)
 {
     struct server *one = restore_one();
     uint64_t index;
@@ -109,7 +109,6 @@ START_TEST(it_leads_alone_from_what_the_backup_has)
     ck_assert_str_eq(buffer_text(&one->applied), "two three ");
     ck_assert_uint_gt(raft_node_applied_index(one->node), index);
 }
-END_TEST
 
 /* Configurations in the log. */
 static int count_configurations(void *context, uint64_t index, const struct log_entry *entry)
@@ -122,7 +121,7 @@ static int count_configurations(void *context, uint64_t index, const struct log_
     return 0;
 }
 
-START_TEST(its_configuration_is_stored_once)
+TEST(its_configuration_is_stored_once)
 {
     struct server *one = restore_one();
     const char *cluster;
@@ -141,7 +140,6 @@ START_TEST(its_configuration_is_stored_once)
     ck_assert_int_eq(log_alone_get(txn, &alone), 0);
     ck_assert(alone); /* Workers have time to find it. */
 }
-END_TEST
 
 static const struct member *newcomer;
 
@@ -152,7 +150,7 @@ static void add(struct server *server)
     ck_assert_int_eq(raft_node_add(server->node, newcomer, &index), 0);
 }
 
-START_TEST(others_join_it)
+TEST(others_join_it)
 {
     struct server *one = restore_one(), *joiner;
 
@@ -173,10 +171,9 @@ START_TEST(others_join_it)
     ck_assert_uint_eq(raft_node_applied_index(joiner->node), raft_node_applied_index(one->node));
     ck_assert_ptr_nonnull(strstr(buffer_text(&joiner->applied), "three "));
 }
-END_TEST
 
 /* A mark alone is no licence to begin a log: somebody must be there who bootstraps. */
-START_TEST(without_a_first_configuration_it_does_not_begin)
+TEST(without_a_first_configuration_it_does_not_begin)
 {
     struct server *one = restore_one();
     struct raft_node_config config = {
@@ -190,16 +187,5 @@ START_TEST(without_a_first_configuration_it_does_not_begin)
     ck_assert_int_eq(log_bounds(txn, &first, &last), LOG_ABSENT);
     raft_node_free(node);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_restored");
-
-    tcase_add_checked_fixture(tc, set_up, tear_all_down);
-    tcase_add_test(tc, it_leads_alone_from_what_the_backup_has);
-    tcase_add_test(tc, its_configuration_is_stored_once);
-    tcase_add_test(tc, others_join_it);
-    tcase_add_test(tc, without_a_first_configuration_it_does_not_begin);
-    return run_cases("raft_node_restored", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_all_down);

@@ -133,7 +133,7 @@ static void hear_of_a_commit_then_vote(struct server *server)
     ck_assert_uint_eq(raft_node_commit_index(server->node), last);
 }
 
-START_TEST(what_is_committed_stays_so_when_the_core_begins_anew) /* Rule 6. */
+TEST(what_is_committed_stays_so_when_the_core_begins_anew) /* Rule 6. */
 {
     first_count = 3;
     for (size_t i = 0; i < 3; i++)
@@ -146,10 +146,9 @@ START_TEST(what_is_committed_stays_so_when_the_core_begins_anew) /* Rule 6. */
     turn(&servers[2], hear_of_a_commit_then_vote);
     ck_assert_str_eq(buffer_text(&servers[2].applied), "one ");
 }
-END_TEST
 
 /* The first Append of all, which comes again when its entries are kept no more. */
-START_TEST(an_append_of_what_is_trimmed_appends_nothing) /* Rule 3. */
+TEST(an_append_of_what_is_trimmed_appends_nothing) /* Rule 3. */
 {
     struct server *first, *other;
     uint64_t committed, last;
@@ -182,7 +181,6 @@ START_TEST(an_append_of_what_is_trimmed_appends_nothing) /* Rule 3. */
     run(200);
     ck_assert_str_eq(buffer_text(&other->applied), "xxxxxxxxxxyyz");
 }
-END_TEST
 
 static struct server *joiner;
 static uint64_t target;
@@ -207,7 +205,7 @@ static void hand_over(struct server *server)
     outcome = raft_node_transfer(server->node, target);
 }
 
-START_TEST(a_change_behind_other_entries_counts_where_it_stands) /* Rule 4. */
+TEST(a_change_behind_other_entries_counts_where_it_stands) /* Rule 4. */
 {
     struct server *first = lead_for_a_while(), *other = next_of(first);
 
@@ -233,7 +231,6 @@ START_TEST(a_change_behind_other_entries_counts_where_it_stands) /* Rule 4. */
     ck_assert(!raft_node_leads(joiner->node));
     ck_assert_ptr_eq(leader(), other);
 }
-END_TEST
 
 static void step_back(struct server *server)
 {
@@ -242,7 +239,7 @@ static void step_back(struct server *server)
     outcome = raft_node_assign(server->node, server->id, MEMBER_STANDBY, &index);
 }
 
-START_TEST(whoever_votes_alone_leads_no_term_of_another_when_told_to) /* Rule 5. */
+TEST(whoever_votes_alone_leads_no_term_of_another_when_told_to) /* Rule 5. */
 {
     struct server *first, *other;
     Peer__PeerFrame frame = PEER__PEER_FRAME__INIT;
@@ -267,11 +264,10 @@ START_TEST(whoever_votes_alone_leads_no_term_of_another_when_told_to) /* Rule 5.
     ck_assert(raft_node_leads(other->node));
     ck_assert_uint_gt(raft_node_term(other->node), now.term);
 }
-END_TEST
 
 /* A rejection that a follower sent while it lacked what it has acknowledged since. It knows nothing
  * of that to be committed: else rule 3 would make good for it. */
-START_TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
+TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
 {
     struct server *first = lead_for_a_while(), *other = next_of(first);
     uint64_t match;
@@ -290,9 +286,8 @@ START_TEST(a_rejection_that_comes_late_lowers_nothing) /* Rule 8. */
     ck_assert_ptr_eq(leader(), first);
     ck_assert_str_eq(buffer_text(&other->applied), "xxxxxxxxxxyz");
 }
-END_TEST
 
-START_TEST(the_newest_log_leads_though_others_have_seen_later_terms) /* Rule 9. */
+TEST(the_newest_log_leads_though_others_have_seen_later_terms) /* Rule 9. */
 {
     open_three_down();
     remember(&servers[0], 3, 1, 3);
@@ -303,7 +298,6 @@ START_TEST(the_newest_log_leads_though_others_have_seen_later_terms) /* Rule 9. 
     run(200);
     ck_assert_str_eq(buffer_text(&servers[1].applied), "past");
 }
-END_TEST
 
 static size_t rejections;
 
@@ -330,7 +324,7 @@ static void is_whole_after_few_rejections(struct server *server)
 }
 
 /* Where it has entries of an old term, the leader has those of a later one. */
-START_TEST(stray_entries_of_an_old_term_cost_one_round_trip) /* Rule 11, the leader's half. */
+TEST(stray_entries_of_an_old_term_cost_one_round_trip) /* Rule 11, the leader's half. */
 {
     open_three_down();
     remember(&servers[0], 2, 200, 2);
@@ -341,10 +335,9 @@ START_TEST(stray_entries_of_an_old_term_cost_one_round_trip) /* Rule 11, the lea
     (void)elect(2000);
     is_whole_after_few_rejections(&servers[0]);
 }
-END_TEST
 
 /* And the other way round: a leader that was deposed before anybody had its entries. */
-START_TEST(stray_entries_of_a_later_term_cost_one_round_trip) /* Rule 11, the follower's half. */
+TEST(stray_entries_of_a_later_term_cost_one_round_trip) /* Rule 11, the follower's half. */
 {
     open_three_down();
     remember(&servers[0], 2, 200, 3);
@@ -355,9 +348,8 @@ START_TEST(stray_entries_of_a_later_term_cost_one_round_trip) /* Rule 11, the fo
     ck_assert_ptr_eq(elect(2000), &servers[0]);
     is_whole_after_few_rejections(&servers[2]);
 }
-END_TEST
 
-START_TEST(a_target_that_has_acknowledged_a_part_is_not_told_yet) /* Rule 12. */
+TEST(a_target_that_has_acknowledged_a_part_is_not_told_yet) /* Rule 12. */
 {
     struct server *first = lead_for_a_while(), *other = next_of(first);
     uint64_t match = raft_node_match(first->node, other->id);
@@ -375,9 +367,8 @@ START_TEST(a_target_that_has_acknowledged_a_part_is_not_told_yet) /* Rule 12. */
     give_result(first, other, 0, match + 5);
     ck_assert_uint_eq(under_way(other->id, is_timeout_now), 1);
 }
-END_TEST
 
-START_TEST(a_leader_that_wakes_early_goes_on_sending_to_all) /* Rule 13. */
+TEST(a_leader_that_wakes_early_goes_on_sending_to_all) /* Rule 13. */
 {
     struct server *first = lead_for_a_while();
 
@@ -391,7 +382,6 @@ START_TEST(a_leader_that_wakes_early_goes_on_sending_to_all) /* Rule 13. */
         if (&servers[i] != first)
             ck_assert_uint_eq(under_way(servers[i].id, has_entries), 1);
 }
-END_TEST
 
 /* Were it taken in, its term would be. */
 static void is_not_moved_by_a_vote(struct server *server, const struct server *from)
@@ -411,41 +401,20 @@ static void is_not_moved_by_a_vote(struct server *server, const struct server *f
     ck_assert_uint_eq(raft_node_term(server->node), term);
 }
 
-START_TEST(a_vote_that_comes_late_moves_no_leader) /* Rule 14. */
+TEST(a_vote_that_comes_late_moves_no_leader) /* Rule 14. */
 {
     struct server *first = lead_for_a_while();
 
     is_not_moved_by_a_vote(first, next_of(first));
     ck_assert_ptr_eq(leader(), first);
 }
-END_TEST
 
-START_TEST(a_vote_that_comes_late_moves_no_follower) /* Rule 14. */
+TEST(a_vote_that_comes_late_moves_no_follower) /* Rule 14. */
 {
     open_all(3);
     is_not_moved_by_a_vote(&servers[0], &servers[1]); /* It knows no leader yet. */
     run(1000);
     is_not_moved_by_a_vote(next_of(leader()), next_of(next_of(leader())));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_rules");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_committed_stays_so_when_the_core_begins_anew);
-    tcase_add_test(tc, an_append_of_what_is_trimmed_appends_nothing);
-    tcase_add_test(tc, a_change_behind_other_entries_counts_where_it_stands);
-    tcase_add_test(tc, whoever_votes_alone_leads_no_term_of_another_when_told_to);
-    tcase_add_test(tc, a_rejection_that_comes_late_lowers_nothing);
-    tcase_add_test(tc, the_newest_log_leads_though_others_have_seen_later_terms);
-    tcase_add_test(tc, stray_entries_of_an_old_term_cost_one_round_trip);
-    tcase_add_test(tc, stray_entries_of_a_later_term_cost_one_round_trip);
-    tcase_add_test(tc, a_target_that_has_acknowledged_a_part_is_not_told_yet);
-    tcase_add_test(tc, a_leader_that_wakes_early_goes_on_sending_to_all);
-    tcase_add_test(tc, a_vote_that_comes_late_moves_no_leader);
-    tcase_add_test(tc, a_vote_that_comes_late_moves_no_follower);
-    return run_cases("raft_node_rules", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

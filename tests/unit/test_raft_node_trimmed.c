@@ -9,7 +9,7 @@ static void write_many(size_t count)
     }
 }
 
-START_TEST(the_log_keeps_a_trail)
+TEST(the_log_keeps_a_trail)
 {
     keep_entries = 16;
     open_all(3);
@@ -33,9 +33,8 @@ START_TEST(the_log_keeps_a_trail)
     for (size_t i = 0; i < 3; i++)
         ck_assert_uint_eq(servers[i].applied.len, 150);
 }
-END_TEST
 
-START_TEST(what_is_held_is_not_trimmed)
+TEST(what_is_held_is_not_trimmed)
 {
     uint64_t held;
 
@@ -51,9 +50,8 @@ START_TEST(what_is_held_is_not_trimmed)
     write_many(20);
     ck_assert_uint_gt(raft_node_first_index(servers[0].node), held + 1);
 }
-END_TEST
 
-START_TEST(whoever_is_too_far_behind_gets_a_ticket) /* Rule 15. */
+TEST(whoever_is_too_far_behind_gets_a_ticket) /* Rule 15. */
 {
     struct server *first, *other;
     uint64_t from, index;
@@ -79,9 +77,8 @@ START_TEST(whoever_is_too_far_behind_gets_a_ticket) /* Rule 15. */
     ck_assert_str_eq(buffer_text(&other->applied), "after");
     ck_assert(!install_image(other, leader())); /* It has nothing new. */
 }
-END_TEST
 
-START_TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
+TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
 {
     uint64_t from, index;
 
@@ -100,9 +97,8 @@ START_TEST(a_newcomer_to_a_trimmed_log_gets_a_ticket_too)
     run(200);
     ck_assert_str_eq(buffer_text(&joiner->applied), "after");
 }
-END_TEST
 
-START_TEST(one_that_has_lost_the_others_goes_on_alone)
+TEST(one_that_has_lost_the_others_goes_on_alone)
 {
     struct server *one;
     uint64_t term, index;
@@ -131,18 +127,5 @@ START_TEST(one_that_has_lost_the_others_goes_on_alone)
     change(add, joiner->id);
     ck_assert_str_eq(buffer_text(&joiner->applied), "one two ");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("raft_node_trimmed");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, the_log_keeps_a_trail);
-    tcase_add_test(tc, what_is_held_is_not_trimmed);
-    tcase_add_test(tc, whoever_is_too_far_behind_gets_a_ticket);
-    tcase_add_test(tc, a_newcomer_to_a_trimmed_log_gets_a_ticket_too);
-    tcase_add_test(tc, one_that_has_lost_the_others_goes_on_alone);
-    return run_cases("raft_node", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

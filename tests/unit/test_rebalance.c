@@ -47,7 +47,7 @@ static const char *by_worker(const struct world_service *service)
     return text;
 }
 
-START_TEST(a_worker_that_joins_gets_its_share)
+TEST(a_worker_that_joins_gets_its_share)
 {
     struct world_service *service;
     size_t started;
@@ -65,9 +65,8 @@ START_TEST(a_worker_that_joins_gets_its_share)
                                          "instances. Rebalancing in progress."),
                       1);
 }
-END_TEST
 
-START_TEST(without_the_tag_all_stay)
+TEST(without_the_tag_all_stay)
 {
     struct world_service *service;
 
@@ -80,9 +79,8 @@ START_TEST(without_the_tag_all_stay)
     pass(120000, service, 12);
     ck_assert_str_eq(by_worker(service), "0 4 2 2 2 2");
 }
-END_TEST
 
-START_TEST(who_has_no_room_gets_nothing)
+TEST(who_has_no_room_gets_nothing)
 {
     struct world_service *service;
 
@@ -98,9 +96,8 @@ START_TEST(who_has_no_room_gets_nothing)
     pass(120000, service, 12);
     ck_assert_str_eq(by_worker(service), "2 2 2 2 2 2");
 }
-END_TEST
 
-START_TEST(protected_tasks_stay)
+TEST(protected_tasks_stay)
 {
     struct world_service *service;
 
@@ -117,10 +114,9 @@ START_TEST(protected_tasks_stay)
     pass(200000, service, 12);
     ck_assert_str_eq(by_worker(service), "2 2 2 2 2 2");
 }
-END_TEST
 
 /* Holes that another service left are filled, until a worker is empty. */
-START_TEST(packed_tasks_make_workers_empty)
+TEST(packed_tasks_make_workers_empty)
 {
     struct world_service *other = add(2, 1024, "cpu");
     struct world_service *service = add(8, 1024, "cpu");
@@ -132,7 +128,6 @@ START_TEST(packed_tasks_make_workers_empty)
     pass(120000, service, 8);
     ck_assert_str_eq(by_worker(service), "4 4 0 0 0 0");
 }
-END_TEST
 
 /* ---- rest */
 
@@ -173,7 +168,8 @@ static void ck_assert_even(const struct world_service *service, uint32_t cpu)
 
 /* Whatever comes and goes: once that ends, so do the moves. Workers are small, so that the services
  * are in each other's way. */
-START_TEST(it_comes_to_rest)
+/* _i is the seed. 41 has zones that are full by turns. */
+TEST(it_comes_to_rest, .first_row = 34, .rows = 44)
 {
     struct world_service *const services[] = {add(9, 100, NULL), add(7, 900, NULL),
                                               add(8, 700, "cpu"), add(5, 500, "memory")};
@@ -191,18 +187,5 @@ START_TEST(it_comes_to_rest)
     ck_assert_uint_eq(world.started, started);
     ck_assert_even(services[0], 100);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("workers");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worker_that_joins_gets_its_share);
-    tcase_add_test(tc, without_the_tag_all_stay);
-    tcase_add_test(tc, who_has_no_room_gets_nothing);
-    tcase_add_test(tc, protected_tasks_stay);
-    tcase_add_test(tc, packed_tasks_make_workers_empty);
-    tcase_add_loop_test(tc, it_comes_to_rest, 34, 44); /* 41 has zones that are full by turns. */
-    return run_cases("rebalance", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

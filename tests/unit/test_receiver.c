@@ -92,7 +92,7 @@ static const struct {
     {"500 Broken", RECEIVER_FAILED}, {"307 Moved\r\nLocation: /other", RECEIVER_FAILED},
 };
 
-START_TEST(the_status_says_whether_to_repeat)
+TEST(the_status_says_whether_to_repeat, .rows = ROWS(answers))
 {
     scope(text_free) char *why = mem_format("the answer is %.3s  no  ", answers[_i].status);
 
@@ -105,9 +105,8 @@ START_TEST(the_status_says_whether_to_repeat)
     ck_assert_ptr_nonnull(strstr(heard, "User-Agent: cais/"));
     ck_assert_ptr_null(strstr(heard, "Authorization"));
 }
-END_TEST
 
-START_TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
+TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
 {
     const struct receiver_config config = {.url = url, .login = secret};
 
@@ -120,15 +119,13 @@ START_TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
     ck_assert_ptr_nonnull(strstr(heard, "Authorization: Basic dXNlcjpzZWNvbmQ=\r\n"));
     ck_assert_ptr_null(strstr(heard, "X-More"));
 }
-END_TEST
 
-START_TEST(a_server_that_stalls_holds_up_no_end)
+TEST(a_server_that_stalls_holds_up_no_end)
 {
     ck_assert_pstr_eq(receiver_open(&(struct receiver_config){.url = url}, &receiver), NULL);
     ck_assert_int_eq(write_answered_by(NULL), RECEIVER_FAILED);
     ck_assert(!receiver_rest(receiver, 3600000));
 }
-END_TEST
 
 static void check_refused(struct receiver_config config, const char *says)
 {
@@ -137,7 +134,7 @@ static void check_refused(struct receiver_config config, const char *says)
     ck_assert_msg(why && strstr(why, says), "%s", why);
 }
 
-START_TEST(what_cannot_work_is_said_at_once)
+TEST(what_cannot_work_is_said_at_once)
 {
     write_secret("two words");
     check_refused((struct receiver_config){.url = "127.0.0.1:1"}, "it is a URL");
@@ -147,16 +144,5 @@ START_TEST(what_cannot_work_is_said_at_once)
     ck_assert_int_eq(unlink(secret), 0);
     check_refused((struct receiver_config){.url = url, .authority = secret}, "No such file");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("receiver");
-
-    tcase_add_checked_fixture(tc, begin, end);
-    tcase_add_loop_test(tc, the_status_says_whether_to_repeat, 0, sizeof answers / sizeof *answers);
-    tcase_add_test(tc, a_login_may_be_replaced_or_be_gone_for_a_while);
-    tcase_add_test(tc, a_server_that_stalls_holds_up_no_end);
-    tcase_add_test(tc, what_cannot_work_is_said_at_once);
-    return run_cases("receiver", tc);
-}
+SUITE(.set_up = begin, .tear_down = end);

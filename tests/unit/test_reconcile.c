@@ -33,7 +33,7 @@ static uint32_t moving(const struct world_service *service)
            world_count(&world, service, 0, VIEW_TASK_STOPPING);
 }
 
-START_TEST(a_new_revision_rolls_within_its_bounds)
+TEST(a_new_revision_rolls_within_its_bounds, .rows = ROWS(rolls))
 {
     struct world_service *service = world_add_service(&world, rolls[_i].desired, 100, 100);
     struct rng rng;
@@ -63,9 +63,8 @@ START_TEST(a_new_revision_rolls_within_its_bounds)
     ck_assert(service->steady);
     ck_assert_uint_eq(world_said(&world, "(deployment ecs-svc/2) deployment completed."), 1);
 }
-END_TEST
 
-START_TEST(what_remains_of_a_roll_is_balanced)
+TEST(what_remains_of_a_roll_is_balanced)
 {
     struct world_service *service = world_add_service(&world, 6, 100, 100);
 
@@ -81,9 +80,8 @@ START_TEST(what_remains_of_a_roll_is_balanced)
     for (uint64_t seq = 1; seq <= 6; seq++)
         ck_assert_uint_eq(world_on_worker(&world, service, seq), 1);
 }
-END_TEST
 
-START_TEST(a_roll_that_cannot_move_is_told_once_a_revision)
+TEST(a_roll_that_cannot_move_is_told_once_a_revision)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
 
@@ -106,9 +104,8 @@ START_TEST(a_roll_that_cannot_move_is_told_once_a_revision)
     world_settle(&world);
     ck_assert_uint_eq(world_count(&world, service, 3, VIEW_TASK_RUNNING), 3);
 }
-END_TEST
 
-START_TEST(a_revision_that_never_starts_leaves_the_old_one_alone)
+TEST(a_revision_that_never_starts_leaves_the_old_one_alone)
 {
     struct world_service *service = world_add_service(&world, 4, 100, 100);
 
@@ -122,11 +119,10 @@ START_TEST(a_revision_that_never_starts_leaves_the_old_one_alone)
     ck_assert_uint_eq(world_count(&world, service, 3, VIEW_TASK_RUNNING), 4);
     ck_assert(world_primary(service)->completed);
 }
-END_TEST
 
 /* ---- health */
 
-START_TEST(old_tasks_stay_until_as_many_new_ones_are_healthy)
+TEST(old_tasks_stay_until_as_many_new_ones_are_healthy)
 {
     struct world_service *service = world_add_service(&world, 4, 100, 100);
 
@@ -147,9 +143,8 @@ START_TEST(old_tasks_stay_until_as_many_new_ones_are_healthy)
     ck_assert(service->steady);
     ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER); /* Who is steady costs nothing. */
 }
-END_TEST
 
-START_TEST(a_task_that_fails_its_health_checks_is_replaced_first)
+TEST(a_task_that_fails_its_health_checks_is_replaced_first)
 {
     struct world_service *service = world_add_service(&world, 3, 100, 100);
     struct world_task *ill = &world.tasks[0];
@@ -167,11 +162,10 @@ START_TEST(a_task_that_fails_its_health_checks_is_replaced_first)
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(service->steady);
 }
-END_TEST
 
 /* ---- failed, and taken back */
 
-START_TEST(a_failed_revision_starts_nothing_and_the_old_one_serves_on)
+TEST(a_failed_revision_starts_nothing_and_the_old_one_serves_on)
 {
     struct world_service *service = world_add_service(&world, 4, 100, 100);
 
@@ -183,9 +177,8 @@ START_TEST(a_failed_revision_starts_nothing_and_the_old_one_serves_on)
     ck_assert_uint_eq(world_staying(&world, service), 4);
     ck_assert(!service->steady);
 }
-END_TEST
 
-START_TEST(after_a_rollback_the_old_tasks_are_the_service_again)
+TEST(after_a_rollback_the_old_tasks_are_the_service_again)
 {
     struct world_service *service = world_add_service(&world, 4, 100, 100);
     size_t started;
@@ -202,10 +195,9 @@ START_TEST(after_a_rollback_the_old_tasks_are_the_service_again)
     ck_assert(service->steady);
     ck_assert_uint_eq(world_said(&world, "(deployment ecs-svc/1) deployment completed."), 2);
 }
-END_TEST
 
 /* The same picture, put together in another order. */
-START_TEST(same_picture_same_plan)
+TEST(same_picture_same_plan)
 {
     scope(view_free) struct view *other = view_new();
     scope(plan_fini) struct plan plan = {0};
@@ -231,22 +223,5 @@ START_TEST(same_picture_same_plan)
     ck_assert_mem_eq(plan.items[0].seqs, same.items[0].seqs,
                      plan.items[0].count * sizeof(uint64_t));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("reconcile");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_new_revision_rolls_within_its_bounds, 0,
-                        (int)(sizeof rolls / sizeof *rolls));
-    tcase_add_test(tc, what_remains_of_a_roll_is_balanced);
-    tcase_add_test(tc, a_roll_that_cannot_move_is_told_once_a_revision);
-    tcase_add_test(tc, a_revision_that_never_starts_leaves_the_old_one_alone);
-    tcase_add_test(tc, old_tasks_stay_until_as_many_new_ones_are_healthy);
-    tcase_add_test(tc, a_task_that_fails_its_health_checks_is_replaced_first);
-    tcase_add_test(tc, a_failed_revision_starts_nothing_and_the_old_one_serves_on);
-    tcase_add_test(tc, after_a_rollback_the_old_tasks_are_the_service_again);
-    tcase_add_test(tc, same_picture_same_plan);
-    return run_cases("reconcile", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -33,7 +33,7 @@ static void write_text(const char *text)
     fclose(file);
 }
 
-START_TEST(what_is_saved_is_loaded)
+TEST(what_is_saved_is_loaded)
 {
     scope(record_free) struct record *saved = NULL;
     scope(record_free) struct record *loaded = NULL;
@@ -62,9 +62,8 @@ START_TEST(what_is_saved_is_loaded)
     ck_assert_int_eq(loaded->nodes[4].pid, 42);
     ck_assert_int_eq(loaded->nodes[0].pid, 0);
 }
-END_TEST
 
-START_TEST(processes_of_another_boot_are_forgotten)
+TEST(processes_of_another_boot_are_forgotten)
 {
     scope(record_free) struct record *saved = NULL;
     scope(record_free) struct record *loaded = NULL;
@@ -83,9 +82,8 @@ START_TEST(processes_of_another_boot_are_forgotten)
     ck_assert_int_eq(loaded->daemon.pid, 0);
     ck_assert_int_eq(loaded->nodes[1].pid, 0);
 }
-END_TEST
 
-START_TEST(no_file_is_no_lab)
+TEST(no_file_is_no_lab)
 {
     struct record *record = NULL;
 
@@ -93,7 +91,6 @@ START_TEST(no_file_is_no_lab)
     ck_assert_int_eq(record_load("/nonexistent", &record), RECORD_ABSENT);
     ck_assert_ptr_null(record);
 }
-END_TEST
 
 #define OPTIONS                                                                                    \
     "\"options\":{\"managers\":1,\"zones\":1,\"workers\":0,\"runtime\":\"process\","               \
@@ -119,24 +116,12 @@ static const struct {
     {"not an object", "[1]", RECORD_DAMAGED},
 };
 
-START_TEST(a_damaged_file_is_told_from_a_whole_one)
+TEST(a_damaged_file_is_told_from_a_whole_one, .rows = ROWS(files))
 {
     scope(record_free) struct record *record = NULL;
 
     write_text(files[_i].text);
     ck_assert_msg(record_load(dir, &record) == files[_i].outcome, "%s", files[_i].why);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("record");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_saved_is_loaded);
-    tcase_add_test(tc, processes_of_another_boot_are_forgotten);
-    tcase_add_test(tc, no_file_is_no_lab);
-    tcase_add_loop_test(tc, a_damaged_file_is_told_from_a_whole_one, 0,
-                        sizeof files / sizeof *files);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

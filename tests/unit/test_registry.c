@@ -150,7 +150,7 @@ static void expect(struct reply *reply, int status, const char *piece)
     free(reply->body);
 }
 
-START_TEST(who_has_no_login_is_told_how_to_show_one)
+TEST(who_has_no_login_is_told_how_to_show_one)
 {
     struct reply reply = ask("GET /v2/ HTTP/1.1\r\n", "");
 
@@ -161,9 +161,8 @@ START_TEST(who_has_no_login_is_told_how_to_show_one)
     reply = images("GET /v2/", "", "");
     expect(&reply, 200, "{}");
 }
-END_TEST
 
-START_TEST(what_nobody_made_is_unknown)
+TEST(what_nobody_made_is_unknown)
 {
     struct reply reply = images("GET /v2/web/manifests/v7", "", "");
 
@@ -171,9 +170,8 @@ START_TEST(what_nobody_made_is_unknown)
     reply = images("DELETE /v2/web/manifests/v7", "", "");
     expect(&reply, 405, "\"UNSUPPORTED\"");
 }
-END_TEST
 
-START_TEST(clients_stay_with_cais)
+TEST(clients_stay_with_cais)
 {
     struct reply reply;
 
@@ -192,9 +190,8 @@ START_TEST(clients_stay_with_cais)
     /* cais:behind */
     ck_assert_ptr_nonnull(strstr(behind.asked[0], "Authorization: Basic Y2FpczpiZWhpbmQ=\r\n"));
 }
-END_TEST
 
-START_TEST(a_layer_that_is_elsewhere_is_fetched_from_there)
+TEST(a_layer_that_is_elsewhere_is_fetched_from_there)
 {
     struct reply reply;
 
@@ -209,9 +206,8 @@ START_TEST(a_layer_that_is_elsewhere_is_fetched_from_there)
     ck_assert_ptr_eq(strstr(behind.asked[1], "GET /store?key=1 HTTP/1.1\r\n"), behind.asked[1]);
     ck_assert_ptr_null(strstr(behind.asked[1], "Authorization"));
 }
-END_TEST
 
-START_TEST(a_store_that_refuses_a_layer_is_not_the_registry)
+TEST(a_store_that_refuses_a_layer_is_not_the_registry)
 {
     struct reply reply;
 
@@ -223,9 +219,8 @@ START_TEST(a_store_that_refuses_a_layer_is_not_the_registry)
     end();
     expect(&reply, 502, "leads to another server");
 }
-END_TEST
 
-START_TEST(a_registry_that_does_not_know_us_is_not_the_client_s_fault)
+TEST(a_registry_that_does_not_know_us_is_not_the_client_s_fault)
 {
     struct reply reply;
 
@@ -238,11 +233,10 @@ START_TEST(a_registry_that_does_not_know_us_is_not_the_client_s_fault)
     ck_assert_ptr_null(strcasestr(reply.head, "WWW-Authenticate"));
     expect(&reply, 502, "--registry-login");
 }
-END_TEST
 
 #define CREATED "HTTP/1.1 201 Created\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 
-START_TEST(an_image_is_listed_when_its_client_hears_of_it)
+TEST(an_image_is_listed_when_its_client_hears_of_it)
 {
     struct reply reply;
 
@@ -263,9 +257,8 @@ START_TEST(an_image_is_listed_when_its_client_hears_of_it)
     reply = images("PUT /v2/web/manifests/v7", "", "{}");
     expect(&reply, 400, "\"TAG_INVALID\"");
 }
-END_TEST
 
-START_TEST(an_image_that_nobody_could_record_is_to_be_pushed_again)
+TEST(an_image_that_nobody_could_record_is_to_be_pushed_again)
 {
     scope(text_free) char *authorization = NULL, *head = NULL;
     struct reply reply;
@@ -279,7 +272,6 @@ START_TEST(an_image_that_nobody_could_record_is_to_be_pushed_again)
     end();
     expect(&reply, 503, "push it again");
 }
-END_TEST
 
 /* "Authorization: Basic ..." of a login that says this. Gives. */
 static char *login_of(const char *name, uint64_t expires_ms)
@@ -304,7 +296,7 @@ static struct reply ask_with(const char *line, const char *authorization)
     return ask(head, "{}");
 }
 
-START_TEST(a_worker_s_login_pulls_and_pushes_nothing)
+TEST(a_worker_s_login_pulls_and_pushes_nothing)
 {
     scope(text_free) char *login = login_of("image-pull", UINT64_MAX);
     struct reply reply;
@@ -319,18 +311,16 @@ START_TEST(a_worker_s_login_pulls_and_pushes_nothing)
     reply = ask_with("POST /v2/web/blobs/uploads/", login);
     expect(&reply, 403, "may only pull");
 }
-END_TEST
 
-START_TEST(a_login_ends)
+TEST(a_login_ends)
 {
     scope(text_free) char *login = login_of("image-pull", 1);
     struct reply reply = ask_with("GET /v2/", login);
 
     expect(&reply, 401, "expired");
 }
-END_TEST
 
-START_TEST(a_manifest_has_a_limit)
+TEST(a_manifest_has_a_limit)
 {
     scope(text_free) char *body = mem_zeroed(1, LIMIT_BODY_BYTES + 2);
     struct reply reply;
@@ -340,23 +330,5 @@ START_TEST(a_manifest_has_a_limit)
     reply = images("PUT /v2/web/manifests/v7", "", body);
     expect(&reply, 413, "\"SIZE_INVALID\"");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("registry");
-
-    tcase_add_checked_fixture(tc, open_registry, close_registry);
-    tcase_add_test(tc, who_has_no_login_is_told_how_to_show_one);
-    tcase_add_test(tc, what_nobody_made_is_unknown);
-    tcase_add_test(tc, clients_stay_with_cais);
-    tcase_add_test(tc, a_layer_that_is_elsewhere_is_fetched_from_there);
-    tcase_add_test(tc, a_store_that_refuses_a_layer_is_not_the_registry);
-    tcase_add_test(tc, a_registry_that_does_not_know_us_is_not_the_client_s_fault);
-    tcase_add_test(tc, an_image_is_listed_when_its_client_hears_of_it);
-    tcase_add_test(tc, an_image_that_nobody_could_record_is_to_be_pushed_again);
-    tcase_add_test(tc, a_worker_s_login_pulls_and_pushes_nothing);
-    tcase_add_test(tc, a_login_ends);
-    tcase_add_test(tc, a_manifest_has_a_limit);
-    return run_cases("registry", tc);
-}
+SUITE(.set_up = open_registry, .tear_down = close_registry);

@@ -36,7 +36,7 @@ static const struct {
     {"ET", "/v2/web/manifests/v7", REGISTRY_UNKNOWN, NULL, NULL, NULL},
 };
 
-START_TEST(a_request_needs_the_right_that_ecr_asks_for)
+TEST(a_request_needs_the_right_that_ecr_asks_for, .rows = ROWS(rows))
 {
     struct registry_request request;
     int r = registry_request_read(rows[_i].method, rows[_i].uri, &request);
@@ -51,9 +51,8 @@ START_TEST(a_request_needs_the_right_that_ecr_asks_for)
     ck_assert_str_eq(request.repository, rows[_i].repository);
     ck_assert_str_eq(request.reference, rows[_i].reference);
 }
-END_TEST
 
-START_TEST(no_layer_is_taken_from_another_repository)
+TEST(no_layer_is_taken_from_another_repository)
 {
     struct registry_request request;
 
@@ -68,14 +67,4 @@ START_TEST(no_layer_is_taken_from_another_repository)
     ck_assert_int_eq(
         registry_request_read("POST", "/v2/web/blobs/uploads/?digest=" DIGEST, &request), 0);
     ck_assert(!request.drops_query);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("requests");
-
-    tcase_add_loop_test(tc, a_request_needs_the_right_that_ecr_asks_for, 0, ROWS(rows));
-    tcase_add_test(tc, no_layer_is_taken_from_another_repository);
-    return run_cases("registry_request", tc);
 }

@@ -30,7 +30,7 @@ static void answer(int fd)
 }
 
 /* At the end of its line the relay would heal everything, while the daemon lists the faults. */
-START_TEST(a_relay_that_was_held_up_is_still_told_everything)
+TEST(a_relay_that_was_held_up_is_still_told_everything)
 {
     const struct timeval patience = {.tv_usec = 1000};
     scope(layout_free) struct layout *layout = NULL;
@@ -63,13 +63,4 @@ START_TEST(a_relay_that_was_held_up_is_still_told_everything)
     conditions_free(conditions);
     close(ends[0]);
     close(ends[1]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("relay_process");
-
-    tcase_add_test(tc, a_relay_that_was_held_up_is_still_told_everything);
-    return run_cases("lab", tc);
 }

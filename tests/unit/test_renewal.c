@@ -152,7 +152,7 @@ static int64_t ends(void)
     return tls_identity_self(world.identity)->not_after;
 }
 
-START_TEST(it_is_asked_for_between_half_and_four_fifths_of_its_life)
+TEST(it_is_asked_for_between_half_and_four_fifths_of_its_life)
 {
     bool early = false, late = false;
 
@@ -170,9 +170,8 @@ START_TEST(it_is_asked_for_between_half_and_four_fifths_of_its_life)
     }
     ck_assert(early && late);
 }
-END_TEST
 
-START_TEST(a_new_key_and_certificate_take_the_place_of_the_old_ones)
+TEST(a_new_key_and_certificate_take_the_place_of_the_old_ones)
 {
     struct credentials stored = {0};
     char old[IDENTITY_KEY_CHARS + 1];
@@ -191,9 +190,8 @@ START_TEST(a_new_key_and_certificate_take_the_place_of_the_old_ones)
     credentials_fini(&stored);
     ck_assert(!answer()); /* Once is enough. */
 }
-END_TEST
 
-START_TEST(if_nothing_comes_it_is_asked_again_with_the_same_key_and_not_too_often)
+TEST(if_nothing_comes_it_is_asked_again_with_the_same_key_and_not_too_often)
 {
     scope(buffer_fini) struct buffer request = {0};
 
@@ -209,9 +207,8 @@ START_TEST(if_nothing_comes_it_is_asked_again_with_the_same_key_and_not_too_ofte
     ck_assert(!world.alone);
     ck_assert(answer());
 }
-END_TEST
 
-START_TEST(one_that_has_run_out_asks_the_leader_first_and_then_helps_itself)
+TEST(one_that_has_run_out_asks_the_leader_first_and_then_helps_itself)
 {
     const int64_t off_s = BEGAN_S + 400 * DAY_S;
     int64_t began;
@@ -237,9 +234,8 @@ START_TEST(one_that_has_run_out_asks_the_leader_first_and_then_helps_itself)
     ck_assert_int_eq(world.asked, 1);
     ck_assert(!world.alone);
 }
-END_TEST
 
-START_TEST(one_of_ten_years_is_replaced_soon_and_serves_until_then)
+TEST(one_of_ten_years_is_replaced_soon_and_serves_until_then)
 {
     begin(3650 * DAY_S, BEGAN_S + 100 * DAY_S, 1);
     pass(1);
@@ -252,9 +248,8 @@ START_TEST(one_of_ten_years_is_replaced_soon_and_serves_until_then)
     pass(30 * DAY_S);
     ck_assert_int_eq(world.asked, 0);
 }
-END_TEST
 
-START_TEST(a_clock_that_jumps_makes_no_storm)
+TEST(a_clock_that_jumps_makes_no_storm)
 {
     int renewed = 0;
 
@@ -272,9 +267,8 @@ START_TEST(a_clock_that_jumps_makes_no_storm)
     ck_assert_int_le(renewed, 22); /* Each hour one for the wrong time, and one for the right. */
     ck_assert_int_le(world.asked, 24);
 }
-END_TEST
 
-START_TEST(one_from_the_future_is_replaced_when_the_clock_is_right_again)
+TEST(one_from_the_future_is_replaced_when_the_clock_is_right_again)
 {
     begin(LIFE_S, BEGAN_S - 10 * DAY_S, 1);
     renewal_turn(world.renewal, world.now_ms, world.wall_s);
@@ -283,9 +277,8 @@ START_TEST(one_from_the_future_is_replaced_when_the_clock_is_right_again)
     ck_assert(answer());
     ck_assert_int_eq(ends(), BEGAN_S - 10 * DAY_S + LIFE_S);
 }
-END_TEST
 
-START_TEST(one_signed_by_a_clock_that_was_ahead_does_not_lock_its_manager_out)
+TEST(one_signed_by_a_clock_that_was_ahead_does_not_lock_its_manager_out)
 {
     int64_t ends_s;
 
@@ -298,9 +291,8 @@ START_TEST(one_signed_by_a_clock_that_was_ahead_does_not_lock_its_manager_out)
     ck_assert(world.alone);
     ck_assert_int_eq(world.until_s, ends_s);
 }
-END_TEST
 
-START_TEST(what_is_of_no_use_is_not_taken)
+TEST(what_is_of_no_use_is_not_taken)
 {
     scope(buffer_fini) struct buffer other_key = {0}, other_request = {0};
     const struct tls_identity *identity;
@@ -324,9 +316,8 @@ START_TEST(what_is_of_no_use_is_not_taken)
     ck_assert_int_eq(ends(), old);
     ck_assert_ptr_eq(identity, world.identity);
 }
-END_TEST
 
-START_TEST(what_cannot_be_stored_is_not_used_and_tried_again)
+TEST(what_cannot_be_stored_is_not_used_and_tried_again)
 {
     char *draft = mem_format("%s/identity/.draft", world.dir);
 
@@ -341,9 +332,8 @@ START_TEST(what_cannot_be_stored_is_not_used_and_tried_again)
     ck_assert(answer());
     free(draft);
 }
-END_TEST
 
-START_TEST(short_lives_are_looked_at_often)
+TEST(short_lives_are_looked_at_often)
 {
     world.life_s = 5;
     begin(5, BEGAN_S, 1);
@@ -357,23 +347,5 @@ START_TEST(short_lives_are_looked_at_often)
         ck_assert(answer());
     }
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("renewal");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, it_is_asked_for_between_half_and_four_fifths_of_its_life);
-    tcase_add_test(tc, a_new_key_and_certificate_take_the_place_of_the_old_ones);
-    tcase_add_test(tc, if_nothing_comes_it_is_asked_again_with_the_same_key_and_not_too_often);
-    tcase_add_test(tc, one_that_has_run_out_asks_the_leader_first_and_then_helps_itself);
-    tcase_add_test(tc, one_of_ten_years_is_replaced_soon_and_serves_until_then);
-    tcase_add_test(tc, a_clock_that_jumps_makes_no_storm);
-    tcase_add_test(tc, one_from_the_future_is_replaced_when_the_clock_is_right_again);
-    tcase_add_test(tc, one_signed_by_a_clock_that_was_ahead_does_not_lock_its_manager_out);
-    tcase_add_test(tc, what_is_of_no_use_is_not_taken);
-    tcase_add_test(tc, what_cannot_be_stored_is_not_used_and_tried_again);
-    tcase_add_test(tc, short_lives_are_looked_at_often);
-    return run_cases("renewal", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -158,23 +158,21 @@ static const struct {
      "the load balancer of web did not answer"},
 };
 
-START_TEST(a_service_has_recovered_when_all_its_tasks_answer)
+TEST(a_service_has_recovered_when_all_its_tasks_answer, .rows = ROWS(shortages))
 {
     see_service(shortages[_i].looks);
     check_recovery(shortages[_i].outcome, shortages[_i].ms, shortages[_i].cause);
 }
-END_TEST
 
-START_TEST(a_service_that_speaks_no_http_is_counted)
+TEST(a_service_that_speaks_no_http_is_counted)
 {
     see_service((struct service_look[LOOKS_MAX]){LOOK(1, 3, 3, 3), LOOK(2500, 3, 2, 2),
                                                  LOOK(3000, 3, 3, 3)});
     watched.services[0].requests.tasks_failed = watched.services[0].requests.to_tasks;
     check_recovery(RECOVERY_RECOVERED, 1000, "2 of 3 tasks of web ran");
 }
-END_TEST
 
-START_TEST(an_election_between_two_looks_is_a_disturbance)
+TEST(an_election_between_two_looks_is_a_disturbance)
 {
     see_leader(2100, 1);
     check_recovery(RECOVERY_RECOVERED, 100, "no manager led");
@@ -183,9 +181,8 @@ START_TEST(an_election_between_two_looks_is_a_disturbance)
     see_leader(3500, 2);
     check_recovery(RECOVERY_RECOVERED, 1500, "no manager led");
 }
-END_TEST
 
-START_TEST(lost_requests_are_a_disturbance)
+TEST(lost_requests_are_a_disturbance)
 {
     load(500, 2000, 3000, TALLY_UNSENT);
     check_recovery(RECOVERY_UNDISTURBED, 4000, NULL);
@@ -194,7 +191,6 @@ START_TEST(lost_requests_are_a_disturbance)
     load(500, 2000, END_MS, TALLY_ERROR);
     check_recovery(RECOVERY_UNRECOVERED, 8000, "web lost requests");
 }
-END_TEST
 
 /* The load loses requests from 2 s on, until it is switched off. */
 static const struct {
@@ -224,7 +220,7 @@ static const struct {
      8000},
 };
 
-START_TEST(to_switch_a_load_off_neither_mends_nor_breaks)
+TEST(to_switch_a_load_off_neither_mends_nor_breaks, .rows = ROWS(switched_off))
 {
     struct disturbances found;
     struct recovery recovery;
@@ -240,15 +236,13 @@ START_TEST(to_switch_a_load_off_neither_mends_nor_breaks)
     ck_assert_uint_eq(recovery.ms, switched_off[_i].ms);
     disturbances_fini(&found);
 }
-END_TEST
 
-START_TEST(the_wait_for_the_last_requests_that_hang_is_no_recovery)
+TEST(the_wait_for_the_last_requests_that_hang_is_no_recovery)
 {
     load(5000 * 1000, 2000, END_MS, TALLY_HUNG);
     watched.end_ms += 5000;
     check_recovery(RECOVERY_UNRECOVERED, 13000, "web lost requests");
 }
-END_TEST
 
 /* ---- reports */
 
@@ -297,7 +291,7 @@ static void first_text(const json_t *report, struct buffer *out)
     report_text(report, json_array_get(json_object_get(report, "scenarios"), 0), out);
 }
 
-START_TEST(faults_have_their_statements_and_spans)
+TEST(faults_have_their_statements_and_spans)
 {
     json_t *report;
 
@@ -320,9 +314,8 @@ START_TEST(faults_have_their_statements_and_spans)
     form_has(report_junit, report, "<failure message=\"a.lab, line 4: nobody leads\">");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(an_order_to_every_node_is_one_fault)
+TEST(an_order_to_every_node_is_one_fault)
 {
     struct layout_options options;
     json_t *report;
@@ -347,9 +340,8 @@ START_TEST(an_order_to_every_node_is_one_fault)
     form_has(first_text, report, "kill w1 (line 2)");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(a_service_whose_tasks_hang_has_not_always_answered)
+TEST(a_service_whose_tasks_hang_has_not_always_answered)
 {
     json_t *report;
 
@@ -361,9 +353,8 @@ START_TEST(a_service_whose_tasks_hang_has_not_always_answered)
              "  its tasks answered 99 of 100 requests for /\n");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(load_is_told_and_drawn)
+TEST(load_is_told_and_drawn)
 {
     json_t *report;
 
@@ -378,9 +369,8 @@ START_TEST(load_is_told_and_drawn)
     form_has(report_json, report, "\"p99Us\": 3000");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(requests_that_were_not_counted_are_told)
+TEST(requests_that_were_not_counted_are_told)
 {
     json_t *report;
 
@@ -391,9 +381,8 @@ START_TEST(requests_that_were_not_counted_are_told)
     form_has(first_text, report, "the last 7 requests of the load on web are in no figure");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(texts_are_no_markup)
+TEST(texts_are_no_markup)
 {
     json_t *report;
 
@@ -405,9 +394,8 @@ START_TEST(texts_are_no_markup)
     form_has(report_markdown, report, "* ❌ ``` <a&b>`` # x.lab ```: 1 held");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(only_what_was_checked_to_the_end_has_held)
+TEST(only_what_was_checked_to_the_end_has_held)
 {
     json_t *report;
 
@@ -431,9 +419,8 @@ START_TEST(only_what_was_checked_to_the_end_has_held)
     form_has(report_html, report, "(not played)");
     json_decref(report);
 }
-END_TEST
 
-START_TEST(a_lab_that_has_ended_tells_no_faults)
+TEST(a_lab_that_has_ended_tells_no_faults)
 {
     json_t *report;
 
@@ -443,7 +430,6 @@ START_TEST(a_lab_that_has_ended_tells_no_faults)
     form_has(report_html, report, "no recovery was measured");
     json_decref(report);
 }
-END_TEST
 
 /* ---- comparisons */
 
@@ -499,15 +485,14 @@ static void check_comparison(json_t *earlier, json_t *now, const char *said)
     json_decref(earlier);
 }
 
-START_TEST(a_comparison_tells_what_is_more_than_chance)
+TEST(a_comparison_tells_what_is_more_than_chance, .rows = ROWS(comparisons))
 {
     json_t *earlier = report_of(result_after(comparisons[_i].then));
 
     check_comparison(earlier, result_after(comparisons[_i].now), comparisons[_i].said);
 }
-END_TEST
 
-START_TEST(an_earlier_report_may_be_anything)
+TEST(an_earlier_report_may_be_anything)
 {
     static const char odd[] =
         "{\"format\": 1, \"began\": \"5\", \"seed\": 7, \"scenarios\": [3, {\"file\": \"./a.lab\", "
@@ -521,30 +506,5 @@ START_TEST(an_earlier_report_may_be_anything)
     has(compare_problem(NULL), "no report");
     json_decref(later);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *report = tcase_create("report");
-
-    tcase_add_checked_fixture(report, setup, teardown);
-    tcase_add_loop_test(report, a_service_has_recovered_when_all_its_tasks_answer, 0,
-                        ROWS(shortages));
-    tcase_add_test(report, a_service_that_speaks_no_http_is_counted);
-    tcase_add_test(report, an_election_between_two_looks_is_a_disturbance);
-    tcase_add_test(report, lost_requests_are_a_disturbance);
-    tcase_add_loop_test(report, to_switch_a_load_off_neither_mends_nor_breaks, 0,
-                        ROWS(switched_off));
-    tcase_add_test(report, the_wait_for_the_last_requests_that_hang_is_no_recovery);
-    tcase_add_test(report, faults_have_their_statements_and_spans);
-    tcase_add_test(report, an_order_to_every_node_is_one_fault);
-    tcase_add_test(report, a_service_whose_tasks_hang_has_not_always_answered);
-    tcase_add_test(report, load_is_told_and_drawn);
-    tcase_add_test(report, requests_that_were_not_counted_are_told);
-    tcase_add_test(report, texts_are_no_markup);
-    tcase_add_test(report, only_what_was_checked_to_the_end_has_held);
-    tcase_add_test(report, a_lab_that_has_ended_tells_no_faults);
-    tcase_add_loop_test(report, a_comparison_tells_what_is_more_than_chance, 0, ROWS(comparisons));
-    tcase_add_test(report, an_earlier_report_may_be_anything);
-    return run_cases("report", report);
-}
+SUITE(.set_up = setup, .tear_down = teardown);

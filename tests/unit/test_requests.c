@@ -450,12 +450,21 @@ static void open_told(void)
     ck_assert_ptr_ne(told, MAP_FAILED);
 }
 
-START_TEST(every_request_is_answered)
+static bool has_seed_range(void)
+{
+    return getenv("CAIS_REQUESTS") != NULL;
+}
+
+static bool has_no_seed_range(void)
+{
+    return !has_seed_range();
+}
+
+TEST(every_request_is_answered, .rows = SEEDS, .only_if = has_no_seed_range)
 {
     open_told();
     ck_assert_int_eq(live_apart((uint64_t)_i + 1), 0);
 }
-END_TEST
 
 static void tell(void)
 {
@@ -467,7 +476,7 @@ static void tell(void)
         seen_tell(&told->seen, operation_at(row)->request);
 }
 
-START_TEST(for_as_long_as_is_asked_for)
+TEST(for_as_long_as_is_asked_for, .only_if = has_seed_range)
 {
     const char *seeds = getenv("CAIS_REQUESTS");
     unsigned long long from, to;
@@ -479,16 +488,4 @@ START_TEST(for_as_long_as_is_asked_for)
         failed += live_apart(from) != 0;
     tell();
     ck_assert_int_eq(failed, 0);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("requests");
-
-    if (getenv("CAIS_REQUESTS"))
-        tcase_add_test(tc, for_as_long_as_is_asked_for);
-    else
-        tcase_add_loop_test(tc, every_request_is_answered, 0, SEEDS);
-    return run_cases("requests", tc);
 }

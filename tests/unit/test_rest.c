@@ -32,12 +32,11 @@ static const struct {
     {"GET /tags/{Arn+}", "GET", "/tags/", false},
 };
 
-START_TEST(a_path_is_an_operation_s_or_not)
+TEST(a_path_is_an_operation_s_or_not, .rows = ROWS(paths))
 {
     ck_assert_int_eq(rest_matches(paths[_i].template, paths[_i].method, paths[_i].uri),
                      paths[_i].matches);
 }
-END_TEST
 
 static const char *header(const void *context, const char *name, size_t index)
 {
@@ -75,7 +74,7 @@ static const struct {
      "Malformed JSON at byte 1: ']' expected"},
 };
 
-START_TEST(members_are_where_the_template_says)
+TEST(members_are_where_the_template_says, .rows = ROWS(requests))
 {
     const struct http_request request = {.method = "GET",
                                          .uri = requests[_i].uri,
@@ -90,16 +89,4 @@ START_TEST(members_are_where_the_template_says)
     else
         buffer_append_text(&found, problem->text);
     ck_assert_str_eq(buffer_text(&found), requests[_i].answer);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("rest");
-
-    tcase_add_loop_test(tc, a_path_is_an_operation_s_or_not, 0,
-                        (int)(sizeof paths / sizeof *paths));
-    tcase_add_loop_test(tc, members_are_where_the_template_says, 0,
-                        (int)(sizeof requests / sizeof *requests));
-    return run_cases("proto", tc);
 }

@@ -49,7 +49,7 @@ static bool has_retired(void)
     return is_ready;
 }
 
-START_TEST(a_worn_leader_hands_on)
+TEST(a_worn_leader_hands_on)
 {
     run_until(has_leader, 5000);
     begin(leader());
@@ -59,9 +59,8 @@ START_TEST(a_worn_leader_hands_on)
     run_until(has_leader, 1000);
     ck_assert_ptr_ne(leader(), worn);
 }
-END_TEST
 
-START_TEST(a_worn_follower_waits_for_nobody)
+TEST(a_worn_follower_waits_for_nobody)
 {
     struct server *first;
 
@@ -72,9 +71,8 @@ START_TEST(a_worn_follower_waits_for_nobody)
     ck_assert(is_ready);
     ck_assert_ptr_eq(leader(), first);
 }
-END_TEST
 
-START_TEST(without_a_majority_it_ends_all_the_same)
+TEST(without_a_majority_it_ends_all_the_same)
 {
     run_until(has_leader, 5000);
     worn = leader();
@@ -84,15 +82,5 @@ START_TEST(without_a_majority_it_ends_all_the_same)
     begin(worn);
     run_until(has_retired, 20000);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("retire");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worn_leader_hands_on);
-    tcase_add_test(tc, a_worn_follower_waits_for_nobody);
-    tcase_add_test(tc, without_a_majority_it_ends_all_the_same);
-    return run_cases("retire", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

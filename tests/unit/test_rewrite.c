@@ -111,7 +111,7 @@ static bool is_in(const char *name)
     return there;
 }
 
-START_TEST(it_is_enciphered_and_deciphered)
+TEST(it_is_enciphered_and_deciphered)
 {
     fill();
     ck_assert(is_in("state/data.mdb") && is_in("state/journal"));
@@ -127,9 +127,8 @@ START_TEST(it_is_enciphered_and_deciphered)
     ck_assert_int_eq(open_state(NULL), 0);
     ck_has_all();
 }
-END_TEST
 
-START_TEST(its_key_is_changed)
+TEST(its_key_is_changed)
 {
     scope(keyring_free) struct keyring *next = keyring_new();
 
@@ -142,14 +141,5 @@ START_TEST(its_key_is_changed)
     ck_has_all();
     env_free(steal(env));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("rewrite");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, it_is_enciphered_and_deciphered);
-    tcase_add_test(tc, its_key_is_changed);
-    return run_cases("rewrite", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -56,12 +56,11 @@ static const struct {
     {PAIR(BIT, ROUTED("'log-driver-buffer-limit':'536870913'", "")), "Invalid log option log-dri"},
 };
 
-START_TEST(what_a_router_could_not_use_is_refused)
+TEST(what_a_router_could_not_use_is_refused, .rows = ROWS(definitions))
 {
     answers(TYPE(register_task_definition), definitions[_i].definition,
             definitions[_i].problem ? CLIENT : FINE, definitions[_i].problem);
 }
-END_TEST
 
 /* ---- the spec */
 
@@ -116,7 +115,7 @@ static bool has_variable(const Supervise__Container *container, const char *vari
     return false;
 }
 
-START_TEST(fluent_bit_gets_the_sections_of_the_ecs_agent)
+TEST(fluent_bit_gets_the_sections_of_the_ecs_agent)
 {
     scope(spec_free) Supervise__Spec *spec = spec_of(
         PAIR(ROUTER("fluentbit", "'config-file-type':'file','config-file-value':'/extra.conf'"),
@@ -146,11 +145,10 @@ START_TEST(fluent_bit_gets_the_sections_of_the_ecs_agent)
     ck_assert_uint_eq(app->log->buffer_limit, 77);
     ck_assert_uint_eq(app->log->max_files, 3);
 }
-END_TEST
 
 #define EXTRA "'config-file-type':'s3','config-file-value':'arn:aws:s3:::b/extra.conf'"
 
-START_TEST(fluentd_gets_them_too)
+TEST(fluentd_gets_them_too)
 {
     scope(spec_free) Supervise__Spec *spec = spec_of(TASK(
         ",'networkMode':'awsvpc'",
@@ -178,9 +176,8 @@ START_TEST(fluentd_gets_them_too)
     ck_assert(has_variable(router, "FLUENT_UID=0"));
     ck_assert_uint_eq(spec->containers[1]->log->buffer_limit, 1048576);
 }
-END_TEST
 
-START_TEST(without_a_network_metadata_and_options_there_is_only_the_socket)
+TEST(without_a_network_metadata_and_options_there_is_only_the_socket)
 {
     scope(spec_free) Supervise__Spec *spec =
         spec_of(TASK(",'networkMode':'host'",
@@ -191,9 +188,8 @@ START_TEST(without_a_network_metadata_and_options_there_is_only_the_socket)
                      "<source>\n    @type unix\n    path /var/run/fluent.sock\n</source>\n\n");
     ck_assert_uint_eq(spec->containers[0]->n_waits, 0);
 }
-END_TEST
 
-START_TEST(the_router_starts_before_all_that_send_to_it_and_that_it_does_not_need)
+TEST(the_router_starts_before_all_that_send_to_it_and_that_it_does_not_need)
 {
     scope(spec_free) Supervise__Spec *spec =
         spec_of(TASK("", CONTAINER("app", ROUTED("", "")) ","     /* Waits for the router. */
@@ -208,7 +204,6 @@ START_TEST(the_router_starts_before_all_that_send_to_it_and_that_it_does_not_nee
         ck_assert(i == 0 || spec->containers[i]->waits[0]->container == i - 1);
     }
 }
-END_TEST
 
 static const struct {
     const char *definition, *runtime, *problem;
@@ -224,14 +219,13 @@ static const struct {
      "have no store (cais manager --s3)"},
 };
 
-START_TEST(a_task_that_cannot_have_its_router_says_why)
+TEST(a_task_that_cannot_have_its_router_says_why, .rows = ROWS(lacking))
 {
     scope(text_free) char *problem = NULL;
 
     ck_assert_ptr_null(try_spec(lacking[_i].definition, lacking[_i].runtime, &problem));
     ck_assert_str_eq(problem, lacking[_i].problem);
 }
-END_TEST
 
 /* ---- text stays text */
 
@@ -288,7 +282,7 @@ static void check_line(const char *line, const Ecs__MapEntry *option, bool fluen
     }
 }
 
-START_TEST(an_option_is_refused_or_becomes_one_setting_with_its_value)
+TEST(an_option_is_refused_or_becomes_one_setting_with_its_value, .rows = 2)
 {
     bool fluentd = _i;
     Ecs__RegisterTaskDefinitionRequest *definition =
@@ -322,19 +316,4 @@ START_TEST(an_option_is_refused_or_becomes_one_setting_with_its_value)
     ck_assert_uint_gt(taken, 2000);
     message_free(&assignment->base);
     message_free(&definition->base);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("router_config");
-
-    tcase_add_loop_test(tc, what_a_router_could_not_use_is_refused, 0, ROWS(definitions));
-    tcase_add_test(tc, fluent_bit_gets_the_sections_of_the_ecs_agent);
-    tcase_add_test(tc, fluentd_gets_them_too);
-    tcase_add_test(tc, without_a_network_metadata_and_options_there_is_only_the_socket);
-    tcase_add_test(tc, the_router_starts_before_all_that_send_to_it_and_that_it_does_not_need);
-    tcase_add_loop_test(tc, a_task_that_cannot_have_its_router_says_why, 0, ROWS(lacking));
-    tcase_add_loop_test(tc, an_option_is_refused_or_becomes_one_setting_with_its_value, 0, 2);
-    return run_cases("worker", tc);
 }

@@ -348,7 +348,7 @@ static Worker__Outcome report(uint64_t session)
 static const char *const calls[] = {"/worker.Dispatcher/Register", "/worker.Dispatcher/Pull",
                                     "/worker.Dispatcher/Report"};
 
-START_TEST(a_worker_registers_pulls_and_reports)
+TEST(a_worker_registers_pulls_and_reports)
 {
     ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__REGISTER); /* Not known yet. */
     ck_assert_int_eq(register_worker(), WORKER__OUTCOME__OK);
@@ -356,9 +356,8 @@ START_TEST(a_worker_registers_pulls_and_reports)
     ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK);
     ck_assert_int_eq(report(SESSION + 1), WORKER__OUTCOME__REGISTER);
 }
-END_TEST
 
-START_TEST(a_malformed_message_is_an_invalid_argument)
+TEST(a_malformed_message_is_an_invalid_argument)
 {
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
         call(&asked, calls[i], (struct bytes){"\xff\xff\xff", 3});
@@ -366,24 +365,21 @@ START_TEST(a_malformed_message_is_an_invalid_argument)
         ck_assert_int_eq(asked.status, GRPC_INVALID_ARGUMENT);
     }
 }
-END_TEST
 
-START_TEST(a_worker_speaks_for_itself_alone)
+TEST(a_worker_speaks_for_itself_alone, .rows = 3)
 {
     ck_assert_int_eq(status_of(calls[_i], OTHER), GRPC_PERMISSION_DENIED);
     ck_assert_int_eq(status_of("/worker.Dispatcher/Certify", OTHER), GRPC_PERMISSION_DENIED);
 }
-END_TEST
 
-START_TEST(without_a_certificate_there_is_nothing_but_the_first_one)
+TEST(without_a_certificate_there_is_nothing_but_the_first_one, .rows = 3)
 {
     dial(NULL);
     ck_assert_int_eq(status_of(calls[_i], ID), GRPC_UNAUTHENTICATED);
     ck_assert_int_eq(status_of("/worker.Dispatcher/Listen", ID), GRPC_UNAUTHENTICATED);
 }
-END_TEST
 
-START_TEST(a_manager_is_no_worker)
+TEST(a_manager_is_no_worker, .rows = 3)
 {
     struct tls_identity *manager = identity_of_role(IDENTITY_MANAGER);
 
@@ -392,7 +388,6 @@ START_TEST(a_manager_is_no_worker)
     ck_assert_int_eq(status_of(calls[_i], ""), GRPC_PERMISSION_DENIED);
     tls_identity_free(manager);
 }
-END_TEST
 
 static void is_refused(const char *token_text, const struct buffer *request, const char *why)
 {
@@ -421,7 +416,7 @@ static void become_certified(const char *token_text, const struct buffer *key,
     dial(worker);
 }
 
-START_TEST(a_token_gives_the_first_certificate_and_the_key_every_other)
+TEST(a_token_gives_the_first_certificate_and_the_key_every_other)
 {
     scope(buffer_fini) struct buffer key = {0}, request = {0}, thief = {0}, theft = {0};
     struct token other = token;
@@ -444,16 +439,14 @@ START_TEST(a_token_gives_the_first_certificate_and_the_key_every_other)
     become_certified("", &key, &request);
     ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK);
 }
-END_TEST
 
-START_TEST(a_request_for_no_key_is_an_invalid_argument)
+TEST(a_request_for_no_key_is_an_invalid_argument)
 {
     ck_assert_int_eq(status_of("/worker.Dispatcher/Certify", ID), GRPC_INVALID_ARGUMENT);
 }
-END_TEST
 
 /* Connections that stand do not notice; new ones are shown the new certificate. */
-START_TEST(the_server_s_certificate_is_exchanged_while_it_serves)
+TEST(the_server_s_certificate_is_exchanged_while_it_serves)
 {
     struct node_files node;
     struct tls_files files;
@@ -467,17 +460,15 @@ START_TEST(the_server_s_certificate_is_exchanged_while_it_serves)
     dial(worker);
     ck_assert_int_eq(report(SESSION), WORKER__OUTCOME__OK);
 }
-END_TEST
 
-START_TEST(an_unknown_call_is_unimplemented)
+TEST(an_unknown_call_is_unimplemented)
 {
     call(&asked, "/worker.Dispatcher/Nothing", (struct bytes){"", 0});
     loop_until(turn_and(asked.done));
     ck_assert_int_eq(asked.status, GRPC_UNIMPLEMENTED);
 }
-END_TEST
 
-START_TEST(a_second_pull_answers_the_first)
+TEST(a_second_pull_answers_the_first)
 {
     uint64_t version;
     struct remote_listener first = {0};
@@ -495,9 +486,8 @@ START_TEST(a_second_pull_answers_the_first)
     ck_assert_int_eq(pull.done, 0);
     buffer_fini(&first.reply);
 }
-END_TEST
 
-START_TEST(shutting_down_answers_a_pull_that_waits)
+TEST(shutting_down_answers_a_pull_that_waits)
 {
     register_worker();
     say_pull(pull_all());
@@ -507,9 +497,8 @@ START_TEST(shutting_down_answers_a_pull_that_waits)
     loop_until(turn_and(pull.done));
     ck_assert_int_eq(pull.done, 1);
 }
-END_TEST
 
-START_TEST(a_lone_leader_with_nothing_to_do_sleeps)
+TEST(a_lone_leader_with_nothing_to_do_sleeps)
 {
     uint64_t at = now(CLOCK_MONOTONIC);
 
@@ -517,25 +506,5 @@ START_TEST(a_lone_leader_with_nothing_to_do_sleeps)
     ck_assert_int_eq(core_turn(core, at, now(CLOCK_REALTIME)), 0);
     ck_assert_uint_gt(core_deadline(core), at);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("rpc_server");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worker_registers_pulls_and_reports);
-    tcase_add_test(tc, a_malformed_message_is_an_invalid_argument);
-    tcase_add_test(tc, an_unknown_call_is_unimplemented);
-    tcase_add_loop_test(tc, a_worker_speaks_for_itself_alone, 0, 3);
-    tcase_add_loop_test(tc, without_a_certificate_there_is_nothing_but_the_first_one, 0, 3);
-    tcase_add_loop_test(tc, a_manager_is_no_worker, 0, 3);
-    tcase_add_test(tc, a_token_gives_the_first_certificate_and_the_key_every_other);
-    tcase_add_test(tc, a_request_for_no_key_is_an_invalid_argument);
-    tcase_add_test(tc, the_server_s_certificate_is_exchanged_while_it_serves);
-    tcase_add_test(tc, a_second_pull_answers_the_first);
-    tcase_add_test(tc, shutting_down_answers_a_pull_that_waits);
-    tcase_add_test(tc, a_lone_leader_with_nothing_to_do_sleeps);
-    return run_cases("rpc_server", tc);
-}
+SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);

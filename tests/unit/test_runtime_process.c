@@ -121,7 +121,7 @@ static bool exists(const char *folder, const char *name)
     return access(path, F_OK) == 0;
 }
 
-START_TEST(a_task_runs_is_stopped_and_forgotten_but_for_its_logs)
+TEST(a_task_runs_is_stopped_and_forgotten_but_for_its_logs)
 {
     Command__TaskReport *report;
 
@@ -139,9 +139,8 @@ START_TEST(a_task_runs_is_stopped_and_forgotten_but_for_its_logs)
     ck_assert(!exists("ended", "spec"));
     ck_assert(!exists("ended", "work"));
 }
-END_TEST
 
-START_TEST(what_cannot_run_is_stopped_with_the_reason)
+TEST(what_cannot_run_is_stopped_with_the_reason)
 {
     Command__TaskReport *report;
 
@@ -152,9 +151,8 @@ START_TEST(what_cannot_run_is_stopped_with_the_reason)
                                      "such file or directory");
     report_free(report);
 }
-END_TEST
 
-START_TEST(what_cannot_be_composed_is_stopped_with_the_reason)
+TEST(what_cannot_be_composed_is_stopped_with_the_reason)
 {
     Command__TaskReport *report;
 
@@ -164,7 +162,6 @@ START_TEST(what_cannot_be_composed_is_stopped_with_the_reason)
     ck_assert_ptr_nonnull(strstr(report->reason, "no-such-user-here"));
     report_free(report);
 }
-END_TEST
 
 /* How it ends. Gives. The volumes: `own`, `all-s` of the worker and `host`, at the places said. */
 static Command__TaskReport *run_with_volumes(const char *user, const char *const places[3],
@@ -183,7 +180,7 @@ static Command__TaskReport *run_with_volumes(const char *user, const char *const
     return await(STATE__TASK_STATE__TASK_STOPPED);
 }
 
-START_TEST(volumes_are_directories)
+TEST(volumes_are_directories)
 {
     static const char *const places[] = {"/data", "/var/lib/all", "/var/lib/host/"};
     Command__TaskReport *report = run_with_volumes(
@@ -197,7 +194,6 @@ START_TEST(volumes_are_directories)
     report_free(report);
     free(path);
 }
-END_TEST
 
 static const struct {
     const char *user;
@@ -218,7 +214,7 @@ static const struct {
      "give it a host.sourcePath"},
 };
 
-START_TEST(volumes_that_processes_cannot_have_are_named)
+TEST(volumes_that_processes_cannot_have_are_named, .rows = ROWS(impossible))
 {
     Command__TaskReport *report;
 
@@ -228,12 +224,11 @@ START_TEST(volumes_that_processes_cannot_have_are_named)
     ck_assert_str_eq(report->reason, impossible[_i].reason);
     report_free(report);
 }
-END_TEST
 
 static const char serve[] = "while [ ! -e go ]; do sleep 0.02; done; exec busybox httpd -f -h . "
                             "-p $HOST:$PORT";
 
-START_TEST(running_waits_until_the_port_is_listened_on)
+TEST(running_waits_until_the_port_is_listened_on)
 {
     Command__TaskReport *report;
     char path[256];
@@ -261,9 +256,8 @@ START_TEST(running_waits_until_the_port_is_listened_on)
     report_free(report);
     stop_and_await();
 }
-END_TEST
 
-START_TEST(a_task_that_does_not_listen_is_running_after_a_while)
+TEST(a_task_that_does_not_listen_is_running_after_a_while)
 {
     Command__TaskReport *report;
     uint64_t began = clock_steady_ms();
@@ -274,7 +268,6 @@ START_TEST(a_task_that_does_not_listen_is_running_after_a_while)
     report_free(report);
     stop_and_await();
 }
-END_TEST
 
 static unsigned long orphans; /* Their numbers, added up. */
 
@@ -293,7 +286,7 @@ static void restart_agent(void)
     open_runtime();
 }
 
-START_TEST(another_agent_adopts_a_running_task)
+TEST(another_agent_adopts_a_running_task)
 {
     Command__TaskReport *before, *after;
 
@@ -311,9 +304,8 @@ START_TEST(another_agent_adopts_a_running_task)
     report_free(after);
     stop_and_await();
 }
-END_TEST
 
-START_TEST(what_ended_while_there_was_no_agent_is_told_by_the_next)
+TEST(what_ended_while_there_was_no_agent_is_told_by_the_next)
 {
     Command__TaskReport *report;
     pid_t shim;
@@ -340,13 +332,11 @@ START_TEST(what_ended_while_there_was_no_agent_is_told_by_the_next)
     ck_assert_int_eq(report->containers[0]->exit_code, 6);
     report_free(report);
 }
-END_TEST
 
-START_TEST(what_was_never_started_is_unknown)
+TEST(what_was_never_started_is_unknown)
 {
     ck_assert_int_eq(runtime->ops->adopt(runtime, id, NULL), RUNTIME_UNKNOWN);
 }
-END_TEST
 
 static void check_killed(Command__TaskReport *report)
 {
@@ -356,7 +346,7 @@ static void check_killed(Command__TaskReport *report)
     report_free(report);
 }
 
-START_TEST(a_killed_supervisor_is_noticed_and_cleared_away)
+TEST(a_killed_supervisor_is_noticed_and_cleared_away)
 {
     Command__TaskReport *report;
     pid_t left;
@@ -369,9 +359,8 @@ START_TEST(a_killed_supervisor_is_noticed_and_cleared_away)
     check_killed(report);
     bench_await_gone(left);
 }
-END_TEST
 
-START_TEST(a_supervisor_killed_while_there_was_no_agent_is_noticed_too)
+TEST(a_supervisor_killed_while_there_was_no_agent_is_noticed_too)
 {
     Command__TaskReport *report;
     pid_t shim;
@@ -388,9 +377,8 @@ START_TEST(a_supervisor_killed_while_there_was_no_agent_is_noticed_too)
     report_free(report);
     check_killed(await(STATE__TASK_STATE__TASK_STOPPED));
 }
-END_TEST
 
-START_TEST(a_task_nobody_knows_is_stopped_and_removed)
+TEST(a_task_nobody_knows_is_stopped_and_removed)
 {
     pid_t shim;
 
@@ -404,9 +392,8 @@ START_TEST(a_task_nobody_knows_is_stopped_and_removed)
     loop_until(!exists("tasks", ""));
     bench_await_gone(shim);
 }
-END_TEST
 
-START_TEST(the_memory_of_a_task_in_a_control_group_is_limited)
+TEST(the_memory_of_a_task_in_a_control_group_is_limited)
 {
     struct cgroup_base base;
     Command__TaskReport *report;
@@ -430,9 +417,8 @@ START_TEST(the_memory_of_a_task_in_a_control_group_is_limited)
     free(dir);
     cgroup_base_fini(&base);
 }
-END_TEST
 
-START_TEST(without_control_groups_the_memory_of_a_container_is_limited)
+TEST(without_control_groups_the_memory_of_a_container_is_limited)
 {
     Command__TaskReport *report;
 
@@ -441,29 +427,5 @@ START_TEST(without_control_groups_the_memory_of_a_container_is_limited)
     ck_assert_int_ne(report->containers[0]->exit_code, 0); /* The shell gives up. */
     report_free(report);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("runtime_process");
-
-    tcase_set_timeout(tc, 30);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_runs_is_stopped_and_forgotten_but_for_its_logs);
-    tcase_add_test(tc, what_cannot_run_is_stopped_with_the_reason);
-    tcase_add_test(tc, what_cannot_be_composed_is_stopped_with_the_reason);
-    tcase_add_test(tc, volumes_are_directories);
-    tcase_add_loop_test(tc, volumes_that_processes_cannot_have_are_named, 0,
-                        sizeof impossible / sizeof *impossible);
-    tcase_add_test(tc, running_waits_until_the_port_is_listened_on);
-    tcase_add_test(tc, a_task_that_does_not_listen_is_running_after_a_while);
-    tcase_add_test(tc, another_agent_adopts_a_running_task);
-    tcase_add_test(tc, what_ended_while_there_was_no_agent_is_told_by_the_next);
-    tcase_add_test(tc, what_was_never_started_is_unknown);
-    tcase_add_test(tc, a_killed_supervisor_is_noticed_and_cleared_away);
-    tcase_add_test(tc, a_supervisor_killed_while_there_was_no_agent_is_noticed_too);
-    tcase_add_test(tc, a_task_nobody_knows_is_stopped_and_removed);
-    tcase_add_test(tc, the_memory_of_a_task_in_a_control_group_is_limited);
-    tcase_add_test(tc, without_control_groups_the_memory_of_a_container_is_limited);
-    return run_cases("worker", tc);
-}
+SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);

@@ -121,7 +121,7 @@ static const struct {
      "/b-1/k?tagging="},
 };
 
-START_TEST(a_request_needs_its_action_on_what_it_names)
+TEST(a_request_needs_its_action_on_what_it_names, .rows = ROWS(requests))
 {
     const struct http_request http =
         http_of(requests[_i].method, requests[_i].uri, requests[_i].header);
@@ -136,10 +136,9 @@ START_TEST(a_request_needs_its_action_on_what_it_names)
     ck_assert_str_eq(request.uri, requests[_i].store ? requests[_i].store : requests[_i].uri);
     s3_request_fini(&request);
 }
-END_TEST
 
 /* Each key that a policy may name has a value in some request. */
-START_TEST(conditions_know_the_headers)
+TEST(conditions_know_the_headers)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     const struct http_request http = http_of("PUT", "/b-1/k?X-Amz-Signature=0", NULL);
@@ -161,7 +160,6 @@ START_TEST(conditions_know_the_headers)
     access_fini(&access);
     s3_request_fini(&request);
 }
-END_TEST
 
 static const struct {
     const char *method, *uri, *header;
@@ -203,7 +201,7 @@ static const struct {
      "InvalidBucketName", "arn"},
 };
 
-START_TEST(what_is_not_known_is_refused_by_name)
+TEST(what_is_not_known_is_refused_by_name, .rows = ROWS(refused))
 {
     const struct http_request http =
         http_of(refused[_i].method, refused[_i].uri, refused[_i].header);
@@ -216,7 +214,6 @@ START_TEST(what_is_not_known_is_refused_by_name)
     s3_refusal_fini(&refusal);
     s3_request_fini(&request);
 }
-END_TEST
 
 /* ---- bodies that say what is needed */
 
@@ -266,7 +263,7 @@ static const struct {
     {"/b-1", "<CreateBucketConfiguration><Tags/></CreateBucketConfiguration>", "MalformedXML", ""},
 };
 
-START_TEST(a_body_says_what_is_needed)
+TEST(a_body_says_what_is_needed, .rows = ROWS(bodies))
 {
     const struct http_request http =
         http_of(strcmp(bodies[_i].uri, DELETE_URI) == 0 ? "POST" : "PUT", bodies[_i].uri, NULL);
@@ -286,7 +283,6 @@ START_TEST(a_body_says_what_is_needed)
     s3_refusal_fini(&refusal);
     s3_request_fini(&request);
 }
-END_TEST
 
 /* ---- headers */
 
@@ -312,7 +308,7 @@ static const struct {
     {"x-amz-new-thing", "1", S3_HEADER_REFUSED, "NotImplemented"},
 };
 
-START_TEST(headers_pass_if_they_are_known)
+TEST(headers_pass_if_they_are_known, .rows = ROWS(headers))
 {
     struct s3_refusal refusal = {0};
 
@@ -324,10 +320,9 @@ START_TEST(headers_pass_if_they_are_known)
         ck_assert_ptr_null(refusal.code);
     s3_refusal_fini(&refusal);
 }
-END_TEST
 
 /* boto3 appends aws-chunked to what the user says, and others put it before that. */
-START_TEST(chunks_are_no_encoding_of_the_object)
+TEST(chunks_are_no_encoding_of_the_object)
 {
     static const char *const rows[][2] = {
         {"aws-chunked", NULL},
@@ -344,18 +339,4 @@ START_TEST(chunks_are_no_encoding_of_the_object)
 
         ck_assert_pstr_eq(line, rows[i][1]);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *all = tcase_create("requests");
-
-    tcase_add_loop_test(all, a_request_needs_its_action_on_what_it_names, 0, ROWS(requests));
-    tcase_add_test(all, conditions_know_the_headers);
-    tcase_add_test(all, chunks_are_no_encoding_of_the_object);
-    tcase_add_loop_test(all, what_is_not_known_is_refused_by_name, 0, ROWS(refused));
-    tcase_add_loop_test(all, a_body_says_what_is_needed, 0, ROWS(bodies));
-    tcase_add_loop_test(all, headers_pass_if_they_are_known, 0, ROWS(headers));
-    return run_cases("s3", all);
 }

@@ -190,7 +190,7 @@ static const struct row rows[] = {
      "IncompleteBody"},
 };
 
-START_TEST(a_body_is_taken_apart_and_checked)
+TEST(a_body_is_taken_apart_and_checked, .rows = ROWS(rows))
 {
     for (size_t i = 0; i < PIECES; i++) {
         scope(buffer_fini) struct buffer got = {0};
@@ -201,7 +201,6 @@ START_TEST(a_body_is_taken_apart_and_checked)
             ck_assert_str_eq(buffer_text(&got), rows[_i].body);
     }
 }
-END_TEST
 
 /* ---- AWS's examples: 65 KiB of 'a', in two chunks */
 
@@ -244,7 +243,7 @@ static char *example_of(const char *const signatures[3], const char *trailers)
                       signatures[0], first, signatures[1], second, signatures[2], trailers);
 }
 
-START_TEST(the_examples_of_aws_are_right)
+TEST(the_examples_of_aws_are_right, .rows = ROWS(examples))
 {
     scope(text_free) char *sent = example_of(examples[_i].signatures, examples[_i].trailers);
 
@@ -256,10 +255,9 @@ START_TEST(the_examples_of_aws_are_right)
         ck_assert_uint_eq(strspn(buffer_text(&got), "a"), 66560);
     }
 }
-END_TEST
 
 /* Change one byte in the data, then in the last signature. */
-START_TEST(a_changed_byte_is_found)
+TEST(a_changed_byte_is_found, .rows = ROWS(examples))
 {
     scope(text_free) char *sent = example_of(examples[_i].signatures, examples[_i].trailers);
     const size_t places[] = {100, 65536 + 200, strlen(sent) - 6};
@@ -273,7 +271,6 @@ START_TEST(a_changed_byte_is_found)
         sent[places[i]]--;
     }
 }
-END_TEST
 
 /* Of "123456789", which is what catalogues of CRCs have. */
 static const char *const sums[][2] = {
@@ -284,7 +281,7 @@ static const char *const sums[][2] = {
     {"sha256", "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="},
 };
 
-START_TEST(checksums_are_those_of_everybody)
+TEST(checksums_are_those_of_everybody, .rows = ROWS(sums))
 {
     struct s3_checksum checksum = {0};
 
@@ -293,16 +290,4 @@ START_TEST(checksums_are_those_of_everybody)
     s3_checksum_add(&checksum, (struct bytes){"56789", 5});
     ck_assert(s3_checksum_is(&checksum, sums[_i][1]));
     s3_checksum_fini(&checksum);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *all = tcase_create("bodies");
-
-    tcase_add_loop_test(all, a_body_is_taken_apart_and_checked, 0, ROWS(rows));
-    tcase_add_loop_test(all, the_examples_of_aws_are_right, 0, ROWS(examples));
-    tcase_add_loop_test(all, a_changed_byte_is_found, 0, ROWS(examples));
-    tcase_add_loop_test(all, checksums_are_those_of_everybody, 0, ROWS(sums));
-    return run_cases("s3_body", all);
 }

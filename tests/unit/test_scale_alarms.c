@@ -186,7 +186,7 @@ static int after(unsigned seconds)
 
 /* ---- steps */
 
-START_TEST(an_alarm_calls_for_more_and_another_for_fewer)
+TEST(an_alarm_calls_for_more_and_another_for_fewer)
 {
     put_steps("more", "ChangeInCapacity", 2, 5, 60);
     put_steps("fewer", "ChangeInCapacity", -1, 0, 60);
@@ -202,9 +202,8 @@ START_TEST(an_alarm_calls_for_more_and_another_for_fewer)
     ck_assert_int_eq(after(1), 3);
     ck_assert_int_eq(after(30), -1);
 }
-END_TEST
 
-START_TEST(within_the_cooldown_only_a_larger_step_counts)
+TEST(within_the_cooldown_only_a_larger_step_counts)
 {
     put_steps("more", "ChangeInCapacity", 2, 5, 300);
     put_alarm("high", "GreaterThanThreshold", "more");
@@ -224,9 +223,8 @@ START_TEST(within_the_cooldown_only_a_larger_step_counts)
     change("high", "ALARM", 55);
     ck_assert_int_eq(after(1), 9);
 }
-END_TEST
 
-START_TEST(a_service_ends_and_begins_again)
+TEST(a_service_ends_and_begins_again)
 {
     put_steps("none", "ExactCapacity", 0, 0, 0);
     put_steps("some", "ExactCapacity", 3, 3, 0);
@@ -238,9 +236,8 @@ START_TEST(a_service_ends_and_begins_again)
     change("waiting", "ALARM", 60);
     ck_assert_int_eq(after(1), 3);
 }
-END_TEST
 
-START_TEST(of_several_policies_the_largest_count_wins)
+TEST(of_several_policies_the_largest_count_wins)
 {
     put_steps("some", "ChangeInCapacity", 1, 1, 0);
     put_steps("many", "PercentChangeInCapacity", 200, 200, 0);
@@ -255,7 +252,6 @@ START_TEST(of_several_policies_the_largest_count_wins)
     register_target(0, 7);
     ck_assert_int_eq(after(1), -1);
 }
-END_TEST
 
 /* ---- customised metrics */
 
@@ -290,7 +286,7 @@ static char *own_alarm(bool high)
     return name;
 }
 
-START_TEST(a_metric_of_ones_own_is_tracked_by_two_alarms)
+TEST(a_metric_of_ones_own_is_tracked_by_two_alarms)
 {
     scope(text_free) char *high = NULL, *low = NULL;
     State__Alarm *alarm;
@@ -312,9 +308,8 @@ START_TEST(a_metric_of_ones_own_is_tracked_by_two_alarms)
     ck_assert_int_eq(table_alarm(w.txn, low, &alarm), TABLE_ABSENT);
     ck_assert_int_eq(table_alarm(w.txn, high, &alarm), TABLE_ABSENT);
 }
-END_TEST
 
-START_TEST(scaling_in_may_be_left_to_others)
+TEST(scaling_in_may_be_left_to_others)
 {
     scope(text_free) char *low = NULL;
 
@@ -323,18 +318,5 @@ START_TEST(scaling_in_may_be_left_to_others)
     change(low, "ALARM", 5);
     ck_assert_int_eq(after(1), -1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *alarms = tcase_create("alarms");
-
-    tcase_add_checked_fixture(alarms, set_up, tear_down);
-    tcase_add_test(alarms, an_alarm_calls_for_more_and_another_for_fewer);
-    tcase_add_test(alarms, within_the_cooldown_only_a_larger_step_counts);
-    tcase_add_test(alarms, a_service_ends_and_begins_again);
-    tcase_add_test(alarms, of_several_policies_the_largest_count_wins);
-    tcase_add_test(alarms, a_metric_of_ones_own_is_tracked_by_two_alarms);
-    tcase_add_test(alarms, scaling_in_may_be_left_to_others);
-    return run_cases("scale_alarms", alarms);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -162,7 +162,7 @@ static const struct {
     {VISIBLE TASKS("DesiredTaskCount"), "m1 / m2"},
 };
 
-START_TEST(a_service_goes_from_zero_to_its_maximum_and_back)
+TEST(a_service_goes_from_zero_to_its_maximum_and_back, .rows = ROWS(forms))
 {
     put_policy(forms[_i].metrics, forms[_i].expression);
     expect_after(20, -1);
@@ -181,9 +181,8 @@ START_TEST(a_service_goes_from_zero_to_its_maximum_and_back)
     run_tasks(0);
     expect_after(20, -1);
 }
-END_TEST
 
-START_TEST(one_message_starts_a_task)
+TEST(one_message_starts_a_task)
 {
     put_policy(USUAL, "m1 / m2");
     send_each("q", "a", "");
@@ -191,9 +190,8 @@ START_TEST(one_message_starts_a_task)
     run_tasks(1);
     expect_after(20, -1);
 }
-END_TEST
 
-START_TEST(an_expression_may_let_a_few_messages_wait)
+TEST(an_expression_may_let_a_few_messages_wait)
 {
     put_policy(USUAL, "IF(m1 > 5, m1 / m2, 0)");
     send_each("q", "abcde", "");
@@ -201,9 +199,8 @@ START_TEST(an_expression_may_let_a_few_messages_wait)
     send_each("q", "f", "");
     expect_after(1, 2);
 }
-END_TEST
 
-START_TEST(messages_in_flight_keep_tasks_and_add_none)
+TEST(messages_in_flight_keep_tasks_and_add_none)
 {
     put_policy(USUAL, "m1 / m2");
     send_each("q", TEN TEN, "");
@@ -220,9 +217,8 @@ START_TEST(messages_in_flight_keep_tasks_and_add_none)
     run_tasks(2);
     expect_after(20, -1);
 }
-END_TEST
 
-START_TEST(messages_that_come_and_go_between_looks_keep_the_last_task)
+TEST(messages_that_come_and_go_between_looks_keep_the_last_task)
 {
     put_policy(USUAL, "m1 / m2");
     update_service("web", 1, NULL, false);
@@ -235,9 +231,8 @@ START_TEST(messages_that_come_and_go_between_looks_keep_the_last_task)
     }
     expect_after(3, 0);
 }
-END_TEST
 
-START_TEST(a_queue_that_does_not_exist_ends_no_task)
+TEST(a_queue_that_does_not_exist_ends_no_task)
 {
     put_policy(USUAL, "m1 / m2");
     update_service("web", 2, NULL, false);
@@ -245,7 +240,6 @@ START_TEST(a_queue_that_does_not_exist_ends_no_task)
     expect_done("DeleteQueue", "'QueueUrl':'q'");
     expect_after(20, -1);
 }
-END_TEST
 
 /* ---- policies that are left to their alarms */
 
@@ -264,7 +258,7 @@ static void set_off(bool high, double value)
     ask("cloudwatch.SetAlarmState", members);
 }
 
-START_TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
+TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
 {
     put_policy(USUAL OWN, "m1 * m3 / m2");
     expect_after(5, -1);
@@ -277,28 +271,12 @@ START_TEST(with_other_metrics_a_message_still_starts_a_task_and_keeps_it)
     purge();
     expect_after(1, 0);
 }
-END_TEST
 
-START_TEST(an_alarm_above_the_target_starts_the_first_tasks)
+TEST(an_alarm_above_the_target_starts_the_first_tasks)
 {
     put_policy(OWN TASKS("RunningTaskCount"), "IF(m2 > 0, m3 / m2, m3)");
     set_off(true, 10);
     expect_after(1, 3);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *backlog = tcase_create("backlog");
-
-    tcase_add_checked_fixture(backlog, set_up, tear_down);
-    tcase_add_loop_test(backlog, a_service_goes_from_zero_to_its_maximum_and_back, 0, ROWS(forms));
-    tcase_add_test(backlog, one_message_starts_a_task);
-    tcase_add_test(backlog, an_expression_may_let_a_few_messages_wait);
-    tcase_add_test(backlog, messages_in_flight_keep_tasks_and_add_none);
-    tcase_add_test(backlog, messages_that_come_and_go_between_looks_keep_the_last_task);
-    tcase_add_test(backlog, a_queue_that_does_not_exist_ends_no_task);
-    tcase_add_test(backlog, with_other_metrics_a_message_still_starts_a_task_and_keeps_it);
-    tcase_add_test(backlog, an_alarm_above_the_target_starts_the_first_tasks);
-    return run_cases("scale_backlog", backlog);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

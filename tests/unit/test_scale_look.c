@@ -187,7 +187,7 @@ static uint32_t desired(void)
     return count;
 }
 
-START_TEST(a_busy_service_is_scaled_out_and_an_idle_one_in)
+TEST(a_busy_service_is_scaled_out_and_an_idle_one_in)
 {
     put_policy("busy", SCALING_CPU, 40, false);
     ck_assert_uint_eq(after_seconds(3, 500, 10), 0); /* The first tells no rate yet. */
@@ -196,7 +196,6 @@ START_TEST(a_busy_service_is_scaled_out_and_an_idle_one_in)
     ck_assert_uint_eq(after_seconds(50, 0, 10), 0); /* Its cooldown goes on. */
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
 }
-END_TEST
 
 /* The same with so many requests a second to the service's target group. */
 static uint32_t after_requests(unsigned seconds, unsigned each_second)
@@ -213,7 +212,7 @@ static uint32_t after_requests(unsigned seconds, unsigned each_second)
     return 0;
 }
 
-START_TEST(a_service_follows_the_requests_of_its_load_balancer)
+TEST(a_service_follows_the_requests_of_its_load_balancer, .in = "scale_look_balanced")
 {
     put_policy("asked", SCALING_REQUESTS, 600, false);
     ck_assert_uint_eq(after_requests(20, 20), 0); /* 600 a minute for each of two. */
@@ -223,7 +222,6 @@ START_TEST(a_service_follows_the_requests_of_its_load_balancer)
     w.now_ms += 100000;
     ck_assert_uint_eq(after_requests(20, 5), 1);
 }
-END_TEST
 
 /* Three, registered by hand. */
 static void add_others(void)
@@ -250,17 +248,16 @@ static void add_others(void)
     state__target_group__free_unpacked(group, NULL);
 }
 
-START_TEST(other_targets_of_the_group_have_their_share)
+TEST(other_targets_of_the_group_have_their_share, .in = "scale_look_balanced")
 {
     put_policy("asked", SCALING_REQUESTS, 600, false);
     add_others();
     ck_assert_uint_eq(after_requests(20, 30), 0); /* 600 a minute for each of three. */
     ck_assert_uint_eq(after_requests(20, 45), 3);
 }
-END_TEST
 
 /* Deployments move its tasks between two groups, and requests with them. */
-START_TEST(a_service_of_two_groups_follows_the_requests_to_both)
+TEST(a_service_of_two_groups_follows_the_requests_to_both, .in = "scale_look_balanced")
 {
     Ecs__AdvancedConfiguration advanced = ECS__ADVANCED_CONFIGURATION__INIT;
     Ecs__DeploymentConfiguration strategy = ECS__DEPLOYMENT_CONFIGURATION__INIT;
@@ -293,9 +290,8 @@ START_TEST(a_service_of_two_groups_follows_the_requests_to_both)
     }
     ck_assert_uint_eq(to, 4); /* 1200 a minute to each group. */
 }
-END_TEST
 
-START_TEST(without_counted_requests_nobody_is_sent_home)
+TEST(without_counted_requests_nobody_is_sent_home, .in = "scale_look_balanced")
 {
     put_policy("asked", SCALING_REQUESTS, 600, false);
     w.now_ms += 100000;
@@ -305,17 +301,15 @@ START_TEST(without_counted_requests_nobody_is_sent_home)
     set_attached(true);
     ck_assert_uint_eq(after_requests(20, 0), 1);
 }
-END_TEST
 
-START_TEST(the_bounds_hold)
+TEST(the_bounds_hold)
 {
     put_policy("busy", SCALING_CPU, 1, false);
     ck_assert_uint_eq(after_seconds(10, 500, 10), 10);
     ck_assert_uint_eq(after_seconds(10, 500, 10), 0);
 }
-END_TEST
 
-START_TEST(the_policy_that_wants_most_decides_and_all_must_want_less)
+TEST(the_policy_that_wants_most_decides_and_all_must_want_less)
 {
     put_policy("busy", SCALING_CPU, 50, false);
     put_policy("large", SCALING_MEMORY, 50, false);
@@ -324,9 +318,8 @@ START_TEST(the_policy_that_wants_most_decides_and_all_must_want_less)
     ck_assert_uint_eq(after_seconds(10, 0, 50), 0); /* Memory is as it should be. */
     ck_assert_uint_eq(after_seconds(10, 0, 10), 1);
 }
-END_TEST
 
-START_TEST(while_a_worker_is_silent_nobody_is_sent_home)
+TEST(while_a_worker_is_silent_nobody_is_sent_home)
 {
     put_policy("busy", SCALING_CPU, 50, false);
     w.now_ms += 100000;
@@ -335,17 +328,15 @@ START_TEST(while_a_worker_is_silent_nobody_is_sent_home)
     running = 2;
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
 }
-END_TEST
 
-START_TEST(a_policy_may_scale_out_alone)
+TEST(a_policy_may_scale_out_alone)
 {
     put_policy("busy", SCALING_CPU, 50, true);
     w.now_ms += 100000;
     ck_assert_uint_eq(after_seconds(20, 0, 10), 0);
 }
-END_TEST
 
-START_TEST(a_way_that_is_suspended_is_not_gone)
+TEST(a_way_that_is_suspended_is_not_gone)
 {
     Scaling__SuspendedState suspended = SCALING__SUSPENDED_STATE__INIT;
 
@@ -361,9 +352,8 @@ START_TEST(a_way_that_is_suspended_is_not_gone)
     ck_assert_uint_eq(after_seconds(20, 500, 10), 0);
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
 }
-END_TEST
 
-START_TEST(nobody_is_sent_home_while_a_deployment_goes_on)
+TEST(nobody_is_sent_home_while_a_deployment_goes_on)
 {
     put_policy("busy", SCALING_CPU, 50, false);
     set_rollout(STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS);
@@ -373,18 +363,16 @@ START_TEST(nobody_is_sent_home_while_a_deployment_goes_on)
     set_rollout(STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED);
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
 }
-END_TEST
 
-START_TEST(tasks_that_reserved_more_are_not_too_busy_for_those_that_follow)
+TEST(tasks_that_reserved_more_are_not_too_busy_for_those_that_follow)
 {
     put_policy("full", SCALING_MEMORY, 75, false);
     register_definition("web", 512, 50, 0);
     update_service("web", 2, "web", false); /* Theirs was 100. */
     ck_assert_uint_eq(after_seconds(20, 100, 60), 0);
 }
-END_TEST
 
-START_TEST(what_was_changed_by_hand_meanwhile_stays)
+TEST(what_was_changed_by_hand_meanwhile_stays)
 {
     Command__ScaleService body = COMMAND__SCALE_SERVICE__INIT;
 
@@ -397,9 +385,8 @@ START_TEST(what_was_changed_by_hand_meanwhile_stays)
                       "The service was scaled by somebody else meanwhile.");
     ck_assert_uint_eq(desired(), 2);
 }
-END_TEST
 
-START_TEST(activities_are_kept_up_to_a_number)
+TEST(activities_are_kept_up_to_a_number)
 {
     State__Scaling *scaling;
 
@@ -410,27 +397,6 @@ START_TEST(activities_are_kept_up_to_a_number)
     ck_assert_uint_eq(scaling->activities[LIMIT_SCALING_ACTIVITIES - 1]->desired_count, 1);
     state__scaling__free_unpacked(scaling, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("scale_look"), *balanced = tcase_create("scale_look_balanced");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_busy_service_is_scaled_out_and_an_idle_one_in);
-    tcase_add_test(tc, the_bounds_hold);
-    tcase_add_test(tc, the_policy_that_wants_most_decides_and_all_must_want_less);
-    tcase_add_test(tc, while_a_worker_is_silent_nobody_is_sent_home);
-    tcase_add_test(tc, a_policy_may_scale_out_alone);
-    tcase_add_test(tc, a_way_that_is_suspended_is_not_gone);
-    tcase_add_test(tc, nobody_is_sent_home_while_a_deployment_goes_on);
-    tcase_add_test(tc, tasks_that_reserved_more_are_not_too_busy_for_those_that_follow);
-    tcase_add_test(tc, what_was_changed_by_hand_meanwhile_stays);
-    tcase_add_test(tc, activities_are_kept_up_to_a_number);
-    tcase_add_checked_fixture(balanced, set_up_balanced, tear_down);
-    tcase_add_test(balanced, a_service_follows_the_requests_of_its_load_balancer);
-    tcase_add_test(balanced, other_targets_of_the_group_have_their_share);
-    tcase_add_test(balanced, a_service_of_two_groups_follows_the_requests_to_both);
-    tcase_add_test(balanced, without_counted_requests_nobody_is_sent_home);
-    return run_cases("manager", tc, balanced);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("scale_look_balanced", .set_up = set_up_balanced, .tear_down = tear_down);

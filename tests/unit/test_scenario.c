@@ -30,7 +30,7 @@ static struct scenario *read_well(const char *text)
     return scenario;
 }
 
-START_TEST(the_first_lines_say_what_the_lab_is)
+TEST(the_first_lines_say_what_the_lab_is)
 {
     scope(scenario_free) struct scenario *scenario = read_well(
         "# A lab.\nzones 2; workers 4 # of them\nruntime hollow\nmanagers 5\n\nwait 1s\n");
@@ -42,7 +42,6 @@ START_TEST(the_first_lines_say_what_the_lab_is)
     ck_assert_uint_eq(scenario->step_count, 1);
     ck_assert_uint_eq(scenario->steps[0].line, 6);
 }
-END_TEST
 
 /* What the lab is asked for. */
 static const struct {
@@ -73,7 +72,7 @@ static const struct {
     {"restore-zone us-east-1b", "restore-zone us-east-1b", false, false},
 };
 
-START_TEST(orders_are_the_lab_s_own)
+TEST(orders_are_the_lab_s_own, .rows = ROWS(orders))
 {
     scope(scenario_free) struct scenario *scenario = read_well(orders[_i].text);
     const struct scenario_step *step = &scenario->steps[0];
@@ -87,7 +86,6 @@ START_TEST(orders_are_the_lab_s_own)
     ck_assert_int_eq(step->one_way, orders[_i].one_way);
     ck_assert_int_eq(step->tasks, orders[_i].tasks);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -120,7 +118,7 @@ static const struct {
     {"chaos 200 faults in 10min of kill cut", SCENARIO_CHAOS, 0, 200, -1, 600000},
 };
 
-START_TEST(other_statements_are_understood)
+TEST(other_statements_are_understood, .rows = ROWS(others))
 {
     scope(scenario_free) struct scenario *scenario = read_well(others[_i].text);
     const struct scenario_step *step = &scenario->steps[0];
@@ -132,7 +130,6 @@ START_TEST(other_statements_are_understood)
     ck_assert_uint_eq(step->ms, others[_i].ms);
     ck_assert_str_eq(step->text, others[_i].text);
 }
-END_TEST
 
 #define MANY_WORDS "x 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25"
 
@@ -150,7 +147,7 @@ static const struct {
     {"service a runs x | y", "x | y"},
 };
 
-START_TEST(a_command_is_the_rest_of_its_statement)
+TEST(a_command_is_the_rest_of_its_statement, .rows = ROWS(commands))
 {
     scope(scenario_free) struct scenario *scenario = read_well(commands[_i].text);
     const char *line;
@@ -161,9 +158,8 @@ START_TEST(a_command_is_the_rest_of_its_statement)
                      0);
     ck_assert_str_eq(line, commands[_i].line);
 }
-END_TEST
 
-START_TEST(a_variable_replaces_that_of_the_file_in_each_container)
+TEST(a_variable_replaces_that_of_the_file_in_each_container)
 {
     json_t *definition = json_pack("{s:[{s:[{s:s, s:s}]}, {}]}", "containerDefinitions",
                                    "environment", "name", "A_URL", "value", "old");
@@ -176,7 +172,6 @@ START_TEST(a_variable_replaces_that_of_the_file_in_each_container)
     json_decref(wanted);
     json_decref(definition);
 }
-END_TEST
 
 static const struct {
     const char *runtime, *image, *mode;
@@ -187,7 +182,7 @@ static const struct {
     {"runc", "busybox", "awsvpc", true},
 };
 
-START_TEST(containers_are_not_told_an_address_on_loopback)
+TEST(containers_are_not_told_an_address_on_loopback, .rows = ROWS(callers))
 {
     json_t *definition = json_pack("{s:s*, s:[{s:s}]}", "networkMode", callers[_i].mode,
                                    "containerDefinitions", "image", callers[_i].image);
@@ -196,12 +191,11 @@ START_TEST(containers_are_not_told_an_address_on_loopback)
                      callers[_i].has_own_loopback);
     json_decref(definition);
 }
-END_TEST
 
 /* The scenarios of 0.1.0 may have these names. */
 static const char *const names[] = {"store", "load", "history", "every", "runs", "stable", "task"};
 
-START_TEST(a_service_may_be_called_like_a_word)
+TEST(a_service_may_be_called_like_a_word, .rows = ROWS(names))
 {
     const char *name = names[_i];
     scope(text_free) char *text = mem_format(
@@ -211,16 +205,14 @@ START_TEST(a_service_may_be_called_like_a_word)
     ck_assert_uint_eq(scenario->service_count, 1);
     ck_assert_uint_eq(scenario->steps[2].service, 0);
 }
-END_TEST
 
-START_TEST(a_load_may_be_long_if_it_is_slow_or_off)
+TEST(a_load_may_be_long_if_it_is_slow_or_off)
 {
     scenario_free(read_well("load a 5000/s; wait 10min; load a off; wait 60min; load a 100/s\n"
                             "load b 5000/s; wait 60min; expect a answers 99%"));
 }
-END_TEST
 
-START_TEST(chaos_says_each_kind_of_fault_in_its_own_words)
+TEST(chaos_says_each_kind_of_fault_in_its_own_words)
 {
     static const char *const targets[] = {
         [CHAOS_MANAGER] = "m1",
@@ -240,16 +232,14 @@ START_TEST(chaos_says_each_kind_of_fault_in_its_own_words)
         scenario_free(read_well(text));
     }
 }
-END_TEST
 
 /* `cont` breaks nothing: it ends `stop`. */
-START_TEST(chaos_forgets_no_kind)
+TEST(chaos_forgets_no_kind)
 {
     for (const struct fault_kind *const *kind = fault_kinds; *kind; kind++)
         ck_assert_msg(chaos_menu_named((*kind)->name) || strcmp((*kind)->name, "cont") == 0,
                       "chaos_menu.c lacks %s", (*kind)->name);
 }
-END_TEST
 
 static const struct {
     const char *a, *b;
@@ -261,16 +251,15 @@ static const struct {
 };
 
 /* Each is the first entry of its kind. */
-START_TEST(chaos_keeps_some_faults_apart)
+TEST(chaos_keeps_some_faults_apart, .rows = ROWS(pairs))
 {
     const struct chaos_entry *a = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].a))];
     const struct chaos_entry *b = &chaos_menu[__builtin_ctzll(chaos_menu_named(pairs[_i].b))];
 
     ck_assert_int_eq(chaos_menu_clash(a, b), pairs[_i].clash);
 }
-END_TEST
 
-START_TEST(services_are_told_apart_by_name)
+TEST(services_are_told_apart_by_name)
 {
     scope(scenario_free) struct scenario *scenario =
         read_well("service a count 1\nservice b count 2\nwait until a running 1\n"
@@ -280,7 +269,6 @@ START_TEST(services_are_told_apart_by_name)
     ck_assert_uint_eq(scenario->steps[1].service, 1);
     ck_assert_uint_eq(scenario->steps[3].service, 0);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -381,7 +369,7 @@ static const struct {
      "line 1: y: no statement has so many words"},
 };
 
-START_TEST(what_is_wrong_is_named_with_its_line)
+TEST(what_is_wrong_is_named_with_its_line, .rows = ROWS(wrong))
 {
     struct scenario *scenario = NULL;
     char *problem = read_for(wrong[_i].text, false, &scenario);
@@ -392,7 +380,6 @@ START_TEST(what_is_wrong_is_named_with_its_line)
     ck_assert_ptr_null(scenario);
     free(problem);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -408,7 +395,7 @@ static const struct {
     {"service front calls back; scale back 1; wait until back stable; expect leader", NULL},
 };
 
-START_TEST(a_new_lab_has_only_the_services_that_are_made)
+TEST(a_new_lab_has_only_the_services_that_are_made, .rows = ROWS(named))
 {
     scope(scenario_free) struct scenario *scenario = read_well(named[_i].text);
     scope(text_free) char *problem = scenario_check_services(scenario);
@@ -417,9 +404,8 @@ START_TEST(a_new_lab_has_only_the_services_that_are_made)
         problem[strlen(named[_i].problem)] = '\0';
     ck_assert_pstr_eq(problem, named[_i].problem);
 }
-END_TEST
 
-START_TEST(a_lab_that_runs_is_as_it_is)
+TEST(a_lab_that_runs_is_as_it_is)
 {
     struct scenario *scenario = NULL;
     char *problem = read_for("managers 3\nworkers 4\nwait 1s", true, &scenario);
@@ -430,9 +416,8 @@ START_TEST(a_lab_that_runs_is_as_it_is)
     ck_assert_ptr_null(problem);
     scenario_free(scenario);
 }
-END_TEST
 
-START_TEST(a_lab_of_both_kinds_has_either)
+TEST(a_lab_of_both_kinds_has_either)
 {
     struct layout_options options;
     struct scenario *scenario = NULL;
@@ -448,7 +433,6 @@ START_TEST(a_lab_of_both_kinds_has_either)
     ck_assert_str_eq(problem, "line 1: runtime hollow: the lab that runs has mixed");
     free(problem);
 }
-END_TEST
 
 static const struct {
     const char *text;
@@ -463,15 +447,14 @@ static const struct {
     {"chaos 9 faults in 9s of control-plane", false},
 };
 
-START_TEST(only_a_lab_that_needs_it_preloads_its_tasks)
+TEST(only_a_lab_that_needs_it_preloads_its_tasks, .rows = ROWS(preloading))
 {
     scope(scenario_free) struct scenario *scenario = read_well(preloading[_i].text);
 
     ck_assert_int_eq(scenario->layout->options.preload_tasks, preloading[_i].preloads);
 }
-END_TEST
 
-START_TEST(there_are_limits)
+TEST(there_are_limits)
 {
     struct buffer text = {0};
     struct scenario *scenario = NULL;
@@ -489,30 +472,4 @@ START_TEST(there_are_limits)
     ck_assert_str_eq(problem, "line 9: s8: a scenario has up to 8 services");
     free(problem);
     buffer_fini(&text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *scenario = tcase_create("scenario");
-
-    tcase_add_test(scenario, the_first_lines_say_what_the_lab_is);
-    tcase_add_loop_test(scenario, orders_are_the_lab_s_own, 0, ROWS(orders));
-    tcase_add_loop_test(scenario, other_statements_are_understood, 0, ROWS(others));
-    tcase_add_loop_test(scenario, a_command_is_the_rest_of_its_statement, 0, ROWS(commands));
-    tcase_add_loop_test(scenario, a_service_may_be_called_like_a_word, 0, ROWS(names));
-    tcase_add_test(scenario, a_variable_replaces_that_of_the_file_in_each_container);
-    tcase_add_loop_test(scenario, containers_are_not_told_an_address_on_loopback, 0, ROWS(callers));
-    tcase_add_test(scenario, a_load_may_be_long_if_it_is_slow_or_off);
-    tcase_add_test(scenario, chaos_says_each_kind_of_fault_in_its_own_words);
-    tcase_add_test(scenario, chaos_forgets_no_kind);
-    tcase_add_test(scenario, services_are_told_apart_by_name);
-    tcase_add_loop_test(scenario, what_is_wrong_is_named_with_its_line, 0, ROWS(wrong));
-    tcase_add_loop_test(scenario, a_new_lab_has_only_the_services_that_are_made, 0, ROWS(named));
-    tcase_add_test(scenario, a_lab_that_runs_is_as_it_is);
-    tcase_add_test(scenario, a_lab_of_both_kinds_has_either);
-    tcase_add_loop_test(scenario, only_a_lab_that_needs_it_preloads_its_tasks, 0, ROWS(preloading));
-    tcase_add_loop_test(scenario, chaos_keeps_some_faults_apart, 0, ROWS(pairs));
-    tcase_add_test(scenario, there_are_limits);
-    return run_cases("scenario", scenario);
 }

@@ -51,7 +51,7 @@ static const struct {
     {"cron(30 2 * * ? *)", "Europe/Berlin", "2027-10-31 00:30", "2027-11-01 01:30"},
 };
 
-START_TEST(the_next_time_is_as_it_says)
+TEST(the_next_time_is_as_it_says, .rows = ROWS(cases))
 {
     int64_t begin = instant("2026-01-01 00:00"), next;
     scope(time_zone_free) struct time_zone *zone = time_zone_open(cases[_i].zone);
@@ -65,9 +65,8 @@ START_TEST(the_next_time_is_as_it_says)
                   "%s after %s is %lld, and not %s", cases[_i].expression, cases[_i].after,
                   (long long)next, cases[_i].next ? cases[_i].next : "never");
 }
-END_TEST
 
-START_TEST(what_is_no_schedule_is_refused_with_a_reason)
+TEST(what_is_no_schedule_is_refused_with_a_reason)
 {
     static const char *const wrong[] = {
         "",
@@ -106,9 +105,8 @@ START_TEST(what_is_no_schedule_is_refused_with_a_reason)
         ck_assert_msg(why != NULL, "%s", wrong[i]);
     }
 }
-END_TEST
 
-START_TEST(the_last_time_is_the_newest_of_those_that_were_missed)
+TEST(the_last_time_is_the_newest_of_those_that_were_missed)
 {
     scope(time_zone_free) struct time_zone *zone = time_zone_open(NULL);
     struct schedule schedule;
@@ -124,15 +122,4 @@ START_TEST(the_last_time_is_the_newest_of_those_that_were_missed)
     ck_assert_int_eq(schedule_last(&schedule, zone, 0, instant("2026-03-01 00:00"),
                                    instant("2026-03-01 00:00") + 30),
                      SCHEDULE_NEVER);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("schedule");
-
-    tcase_add_loop_test(tc, the_next_time_is_as_it_says, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, what_is_no_schedule_is_refused_with_a_reason);
-    tcase_add_test(tc, the_last_time_is_the_newest_of_those_that_were_missed);
-    return run_cases("schedule", tc);
 }

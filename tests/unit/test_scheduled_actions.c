@@ -117,7 +117,7 @@ static size_t after(uint64_t ms)
     return count;
 }
 
-START_TEST(an_action_is_carried_out_once_for_each_time)
+TEST(an_action_is_carried_out_once_for_each_time)
 {
     put("up", "rate(1 hour)", 4, -1);
     ck_assert_uint_eq(after(0), 0);
@@ -132,18 +132,16 @@ START_TEST(an_action_is_carried_out_once_for_each_time)
     ck_assert_uint_eq(after(2 * MINUTE), 1);
     ck_assert_uint_eq(desired(), 4); /* The most moved along. */
 }
-END_TEST
 
-START_TEST(a_wall_clock_is_that_of_the_time_zone)
+TEST(a_wall_clock_is_that_of_the_time_zone)
 {
     put("evening", "cron(0 18 * * ? *)", -1, 1);
     ck_assert_uint_eq(after(5 * HOUR - SECOND), 0);
     ck_assert_uint_eq(after(SECOND), 1);
     ck_assert_uint_eq(desired(), 1);
 }
-END_TEST
 
-START_TEST(of_times_that_were_missed_the_last_counts)
+TEST(of_times_that_were_missed_the_last_counts)
 {
     put("morning", "cron(0 8 * * ? *)", 6, 6);
     put("evening", "cron(0 18 * * ? *)", 1, 1);
@@ -152,9 +150,8 @@ START_TEST(of_times_that_were_missed_the_last_counts)
     ck_assert_uint_eq(after(9 * DAY + 13 * HOUR), 2); /* 9 o'clock. */
     ck_assert_uint_eq(desired(), 6);
 }
-END_TEST
 
-START_TEST(it_holds_from_its_start_to_its_end)
+TEST(it_holds_from_its_start_to_its_end)
 {
     put_between("some", "rate(1 hour)", 5, -1, noon + DAY, noon + DAY + HOUR);
     ck_assert_uint_eq(after(DAY - SECOND), 0);
@@ -165,9 +162,8 @@ START_TEST(it_holds_from_its_start_to_its_end)
     ck_assert_uint_eq(after(HOUR), 1);
     ck_assert_uint_eq(desired(), 6);
 }
-END_TEST
 
-START_TEST(what_is_due_while_schedules_are_suspended_is_not_made_up_for)
+TEST(what_is_due_while_schedules_are_suspended_is_not_made_up_for)
 {
     put("up", "at(2026-12-24T14:00:00)", 4, -1);
     register_target(0, 10, true);
@@ -177,9 +173,8 @@ START_TEST(what_is_due_while_schedules_are_suspended_is_not_made_up_for)
     ck_assert_uint_eq(after(DAY), 0);
     ck_assert_uint_eq(desired(), 2);
 }
-END_TEST
 
-START_TEST(an_action_that_is_put_anew_forgets_what_was_due)
+TEST(an_action_that_is_put_anew_forgets_what_was_due)
 {
     put("up", "cron(* * * * ? *)", 4, -1);
     w.now_ms += DAY;
@@ -188,18 +183,5 @@ START_TEST(an_action_that_is_put_anew_forgets_what_was_due)
     ck_assert_uint_eq(after(8 * DAY), 1);
     ck_assert_uint_eq(desired(), 5);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("scheduled_actions");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, an_action_is_carried_out_once_for_each_time);
-    tcase_add_test(tc, a_wall_clock_is_that_of_the_time_zone);
-    tcase_add_test(tc, of_times_that_were_missed_the_last_counts);
-    tcase_add_test(tc, it_holds_from_its_start_to_its_end);
-    tcase_add_test(tc, what_is_due_while_schedules_are_suspended_is_not_made_up_for);
-    tcase_add_test(tc, an_action_that_is_put_anew_forgets_what_was_due);
-    return run_cases("scheduled_actions", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

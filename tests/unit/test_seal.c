@@ -34,7 +34,7 @@ static int unseal_by(struct sealer *by, struct bytes about)
     return sealer_unseal(by, about, (struct bytes){sealed, text.len + SEAL_BYTES}, opened);
 }
 
-START_TEST(what_was_sealed_opens)
+TEST(what_was_sealed_opens)
 {
     scope(sealer_free) struct sealer *other = sealer_new(keys);
 
@@ -44,17 +44,15 @@ START_TEST(what_was_sealed_opens)
     ck_assert_mem_eq(opened, text.base, text.len);
     ck_assert_int_eq(unseal_by(other, place), 0);
 }
-END_TEST
 
-START_TEST(nothing_at_all_can_be_sealed)
+TEST(nothing_at_all_can_be_sealed)
 {
     sealer_seal(sealer, (struct bytes){0}, (struct bytes){0}, sealed);
     ck_assert_int_eq(
         sealer_unseal(sealer, (struct bytes){0}, (struct bytes){sealed, SEAL_BYTES}, opened), 0);
 }
-END_TEST
 
-START_TEST(each_changed_bit_is_noticed)
+TEST(each_changed_bit_is_noticed)
 {
     sealer_seal(sealer, place, text, sealed);
     for (size_t bit = 0; bit < 8 * (text.len + SEAL_BYTES); bit++) {
@@ -64,18 +62,16 @@ START_TEST(each_changed_bit_is_noticed)
     }
     ck_assert_int_eq(unseal_by(sealer, place), 0);
 }
-END_TEST
 
-START_TEST(it_does_not_open_elsewhere)
+TEST(it_does_not_open_elsewhere)
 {
     sealer_seal(sealer, place, text, sealed);
     ck_assert_int_eq(unseal_by(sealer, (struct bytes){"plac", 4}), -EUCLEAN);
     ck_assert_int_eq(sealer_unseal(sealer, place, (struct bytes){sealed, SEAL_BYTES - 1}, opened),
                      -EUCLEAN);
 }
-END_TEST
 
-START_TEST(another_key_does_not_open_it)
+TEST(another_key_does_not_open_it)
 {
     scope(keyring_free) struct keyring *others = keyring_new();
     scope(sealer_free) struct sealer *other = sealer_new(others);
@@ -86,10 +82,9 @@ START_TEST(another_key_does_not_open_it)
     keyring_add(others, 1, (const uint8_t[SEAL_KEY_BYTES]){2});
     ck_assert_int_eq(unseal_by(other, place), -EUCLEAN);
 }
-END_TEST
 
 /* Each value has a number of its own in a run, and each that seals a run of its own. */
-START_TEST(no_two_are_sealed_alike)
+TEST(no_two_are_sealed_alike)
 {
     scope(sealer_free) struct sealer *other = sealer_new(keys);
     uint8_t next[ROOM];
@@ -103,9 +98,8 @@ START_TEST(no_two_are_sealed_alike)
     ck_assert_mem_ne(sealed, next, RUN);
     ck_assert_mem_ne(sealed + HEAD, next + HEAD, text.len);
 }
-END_TEST
 
-START_TEST(a_new_key_seals_from_then_on)
+TEST(a_new_key_seals_from_then_on)
 {
     scope(sealer_free) struct sealer *other = sealer_new(keys);
     uint8_t old[ROOM];
@@ -119,10 +113,9 @@ START_TEST(a_new_key_seals_from_then_on)
     memcpy(sealed, old, sizeof old);
     ck_assert_int_eq(unseal_by(other, place), 0);
 }
-END_TEST
 
 /* More runs than a sealer keeps ciphers for. */
-START_TEST(what_many_have_sealed_opens)
+TEST(what_many_have_sealed_opens)
 {
     uint8_t all[3 * KEYRING_MOST][ROOM];
 
@@ -139,20 +132,5 @@ START_TEST(what_many_have_sealed_opens)
         keyring_take_back(lent);
     }
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("seal");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_was_sealed_opens);
-    tcase_add_test(tc, nothing_at_all_can_be_sealed);
-    tcase_add_test(tc, each_changed_bit_is_noticed);
-    tcase_add_test(tc, it_does_not_open_elsewhere);
-    tcase_add_test(tc, another_key_does_not_open_it);
-    tcase_add_test(tc, no_two_are_sealed_alike);
-    tcase_add_test(tc, a_new_key_seals_from_then_on);
-    tcase_add_test(tc, what_many_have_sealed_opens);
-    return run_cases("seal", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

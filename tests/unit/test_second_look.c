@@ -89,7 +89,7 @@ static void call(const char *name)
     loop_until(looked > 0);
 }
 
-START_TEST(what_was_decided_is_found_at_the_second_look)
+TEST(what_was_decided_is_found_at_the_second_look)
 {
     call("new");
     run(10);
@@ -100,18 +100,16 @@ START_TEST(what_was_decided_is_found_at_the_second_look)
     loop_until(status >= 0);
     ck_assert_int_eq(status, GRPC_OK);
 }
-END_TEST
 
-START_TEST(what_is_not_there_is_refused_at_the_second_look)
+TEST(what_is_not_there_is_refused_at_the_second_look)
 {
     call("none");
     run(10);
     loop_until(status >= 0);
     ck_assert_int_eq(status, GRPC_PERMISSION_DENIED);
 }
-END_TEST
 
-START_TEST(without_a_majority_nothing_is_refused_for_good)
+TEST(without_a_majority_nothing_is_refused_for_good)
 {
     manager->cut = true;
     call("none");
@@ -120,9 +118,8 @@ START_TEST(without_a_majority_nothing_is_refused_for_good)
     ck_assert_int_eq(status, GRPC_UNAVAILABLE);
     manager->cut = false;
 }
-END_TEST
 
-START_TEST(a_caller_that_has_gone_gets_no_second_look)
+TEST(a_caller_that_has_gone_gets_no_second_look)
 {
     call("new");
     grpc_client_close(steal(client));
@@ -131,17 +128,5 @@ START_TEST(a_caller_that_has_gone_gets_no_second_look)
     uv_run(&loop, UV_RUN_NOWAIT);
     ck_assert_uint_eq(looked, 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("second_look");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_checked_fixture(tc, open_all, close_all);
-    tcase_add_test(tc, what_was_decided_is_found_at_the_second_look);
-    tcase_add_test(tc, what_is_not_there_is_refused_at_the_second_look);
-    tcase_add_test(tc, without_a_majority_nothing_is_refused_for_good);
-    tcase_add_test(tc, a_caller_that_has_gone_gets_no_second_look);
-    return run_cases("manager", tc);
-}
+SUITE(.timeout_s = 60, .set_up = open_all, .tear_down = close_all);

@@ -6,6 +6,7 @@
 #include "proto/codec/dump.h"
 #include "proto/command.pb-c.h"
 #include "proto/task/secret.h"
+#include "tests/unit/cases.h"
 
 #define SECRETS "arn:aws:secretsmanager:us-east-1:000000000000:secret:"
 
@@ -28,7 +29,7 @@ static const struct {
     {"arn:aws:secretsmanager", "arn:aws:secretsmanager", "", "", "", false, false},
 };
 
-START_TEST(a_reference_is_taken_apart)
+TEST(a_reference_is_taken_apart, .rows = ROWS(references))
 {
     scope(secret_reference_fini) struct secret_reference found = {0};
 
@@ -40,9 +41,8 @@ START_TEST(a_reference_is_taken_apart)
     ck_assert_int_eq(found.is_arn, references[_i].is_arn);
     ck_assert_int_eq(found.is_parameter, references[_i].is_parameter);
 }
-END_TEST
 
-START_TEST(a_version_is_meant_by_its_id_its_stage_or_both)
+TEST(a_version_is_meant_by_its_id_its_stage_or_both)
 {
     char *current[] = {"AWSCURRENT"}, *previous[] = {"AWSPREVIOUS", "mine"};
     State__SecretVersion one = STATE__SECRET_VERSION__INIT, two = STATE__SECRET_VERSION__INIT;
@@ -64,7 +64,6 @@ START_TEST(a_version_is_meant_by_its_id_its_stage_or_both)
     ck_assert_ptr_null(secret_version(&secret, "1", "AWSCURRENT"));
     ck_assert_ptr_null(secret_version(&secret, "3", ""));
 }
-END_TEST
 
 static const struct {
     const char *text, *value; /* Of the member "a"; NULL: none. */
@@ -74,7 +73,7 @@ static const struct {
     {"{\"a\":\"\"}", ""},
 };
 
-START_TEST(a_member_is_text_or_as_it_is_written)
+TEST(a_member_is_text_or_as_it_is_written, .rows = ROWS(members))
 {
     char *value = secret_member(members[_i].text, "a");
 
@@ -84,9 +83,8 @@ START_TEST(a_member_is_text_or_as_it_is_written)
         ck_assert_ptr_null(value);
     free(value);
 }
-END_TEST
 
-START_TEST(a_dump_does_not_show_values)
+TEST(a_dump_does_not_show_values)
 {
     scope(buffer_fini) struct buffer text = {0};
     Secrets__CreateSecretRequest request = SECRETS__CREATE_SECRET_REQUEST__INIT;
@@ -114,9 +112,8 @@ START_TEST(a_dump_does_not_show_values)
     dump_message(&parameter.base, &text);
     ck_assert_str_eq(buffer_text(&text), "{\"name\":\"url\",\"value\":\"(not shown)\"}");
 }
-END_TEST
 
-START_TEST(a_dump_does_not_show_what_clients_sign_with)
+TEST(a_dump_does_not_show_what_clients_sign_with)
 {
     scope(buffer_fini) struct buffer text = {0};
     Command__CreateAccessKey body = COMMAND__CREATE_ACCESS_KEY__INIT;
@@ -130,9 +127,8 @@ START_TEST(a_dump_does_not_show_what_clients_sign_with)
     dump_message(&key.base, &text);
     ck_assert_str_eq(buffer_text(&text), "{\"id\":\"CAIS\",\"secret\":\"(not shown)\"}");
 }
-END_TEST
 
-START_TEST(a_dump_does_not_show_the_keys_of_certificates)
+TEST(a_dump_does_not_show_the_keys_of_certificates)
 {
     scope(buffer_fini) struct buffer text = {0};
     Acm__ImportCertificateRequest request = ACM__IMPORT_CERTIFICATE_REQUEST__INIT;
@@ -145,27 +141,4 @@ START_TEST(a_dump_does_not_show_the_keys_of_certificates)
     buffer_clear(&text);
     dump_message(&certificate.base, &text);
     ck_assert_str_eq(buffer_text(&text), "{\"private_key\":\"(not shown)\"}");
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("proto");
-    TCase *tc = tcase_create("secret");
-    SRunner *runner;
-    int failed;
-
-    tcase_add_loop_test(tc, a_reference_is_taken_apart, 0, sizeof references / sizeof *references);
-    tcase_add_test(tc, a_version_is_meant_by_its_id_its_stage_or_both);
-    tcase_add_loop_test(tc, a_member_is_text_or_as_it_is_written, 0,
-                        sizeof members / sizeof *members);
-    tcase_add_test(tc, a_dump_does_not_show_values);
-    tcase_add_test(tc, a_dump_does_not_show_what_clients_sign_with);
-    tcase_add_test(tc, a_dump_does_not_show_the_keys_of_certificates);
-    suite_add_tcase(suite, tc);
-    runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
 }

@@ -74,7 +74,7 @@ static const struct {
     {"arn:aws:secretsmanager:us-east-1:000000000000:secret:login:port::", "5432"},
 };
 
-START_TEST(a_secret_is_a_file_by_any_of_its_names)
+TEST(a_secret_is_a_file_by_any_of_its_names, .rows = ROWS(found))
 {
     struct secret_sources sources = only(dir);
     char *value = NULL, *problem = secret_read(&sources, found[_i].value_from, &value);
@@ -83,7 +83,6 @@ START_TEST(a_secret_is_a_file_by_any_of_its_names)
     ck_assert_str_eq(value, found[_i].value);
     free(value);
 }
-END_TEST
 
 static const struct {
     const char *value_from, *said;
@@ -105,7 +104,7 @@ static const struct {
      "secret token: it is no JSON object with a member \"key\""},
 };
 
-START_TEST(what_is_no_secret_is_told_without_its_text)
+TEST(what_is_no_secret_is_told_without_its_text, .rows = ROWS(refused))
 {
     char *link = mem_format("%s/out", dir), *pipe = mem_format("%s/pipe", dir);
     char *large = mem_zeroed(1, SECRET_MAX_BYTES + 2);
@@ -125,9 +124,8 @@ START_TEST(what_is_no_secret_is_told_without_its_text)
     free(link);
     free(pipe);
 }
-END_TEST
 
-START_TEST(a_login_has_a_name_and_a_password)
+TEST(a_login_has_a_name_and_a_password)
 {
     struct secret_sources sources = only(dir);
     char *username = NULL, *password = NULL;
@@ -143,7 +141,6 @@ START_TEST(a_login_has_a_name_and_a_password)
                               "\"password\"");
     free(problem);
 }
-END_TEST
 
 static const struct {
     const char *value_from, *value, *problem; /* One of the last two. */
@@ -155,7 +152,7 @@ static const struct {
     {"never", NULL, "secret never: there is no such file in the worker's --secrets directory"},
 };
 
-START_TEST(what_is_no_file_is_the_managers)
+TEST(what_is_no_file_is_the_managers)
 {
     Worker__Secret items[4], *list[4];
     struct secret_sources sources = {.dir = dir, .given = {list, 4}};
@@ -176,7 +173,6 @@ START_TEST(what_is_no_file_is_the_managers)
         free(problem);
     }
 }
-END_TEST
 
 static void collect(void *context, char *text)
 {
@@ -184,7 +180,7 @@ static void collect(void *context, char *text)
     free(text);
 }
 
-START_TEST(a_login_for_the_managers_registry_is_no_secret)
+TEST(a_login_for_the_managers_registry_is_no_secret)
 {
     Worker__Secret any = WORKER__SECRET__INIT, own = WORKER__SECRET__INIT;
     Worker__Secret *items[] = {&own, &any};
@@ -204,9 +200,8 @@ START_TEST(a_login_for_the_managers_registry_is_no_secret)
     ck_assert_ptr_nonnull(problem);
     ck_assert_ptr_null(value);
 }
-END_TEST
 
-START_TEST(a_file_of_variables_is_lines)
+TEST(a_file_of_variables_is_lines)
 {
     struct secret_sources none = only(NULL);
     struct buffer all = {0};
@@ -216,9 +211,8 @@ START_TEST(a_file_of_variables_is_lines)
     ck_assert_str_eq(buffer_text(&all), "[A=1][B=with = and \"quotes\" ][C=]");
     buffer_fini(&all);
 }
-END_TEST
 
-START_TEST(a_file_of_variables_may_come_from_windows)
+TEST(a_file_of_variables_may_come_from_windows)
 {
     struct secret_sources none = only(NULL);
     struct buffer all = {0};
@@ -229,7 +223,6 @@ START_TEST(a_file_of_variables_may_come_from_windows)
     ck_assert_str_eq(buffer_text(&all), "[A=1][B=two\rparts][C=]");
     buffer_fini(&all);
 }
-END_TEST
 
 /* A policy that allows all but the objects of `prod` allows these names. */
 static const char *const detours[] = {
@@ -238,7 +231,7 @@ static const char *const detours[] = {
     "arn:aws:s3:::/prod/db",
 };
 
-START_TEST(an_object_s_name_does_not_lead_to_another_bucket)
+TEST(an_object_s_name_does_not_lead_to_another_bucket, .rows = ROWS(detours))
 {
     const char *arn = detours[_i];
     struct secret_sources none = only(NULL);
@@ -249,9 +242,8 @@ START_TEST(an_object_s_name_does_not_lead_to_another_bucket)
     ck_assert(!environment_file_is_kept(dir, arn));
     free(problem);
 }
-END_TEST
 
-START_TEST(a_worker_that_keeps_nothing_says_so)
+TEST(a_worker_that_keeps_nothing_says_so)
 {
     struct secret_sources none = only(NULL);
     char *value = NULL, *problem = secret_read(&none, "token", &value);
@@ -267,24 +259,5 @@ START_TEST(a_worker_that_keeps_nothing_says_so)
     ck_assert_str_eq(problem, "environment file bucket/a.env: it is not arn:aws:s3:::BUCKET/KEY");
     free(problem);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("secrets");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_secret_is_a_file_by_any_of_its_names, 0,
-                        sizeof found / sizeof found[0]);
-    tcase_add_loop_test(tc, what_is_no_secret_is_told_without_its_text, 0,
-                        sizeof refused / sizeof refused[0]);
-    tcase_add_test(tc, what_is_no_file_is_the_managers);
-    tcase_add_test(tc, a_login_has_a_name_and_a_password);
-    tcase_add_test(tc, a_login_for_the_managers_registry_is_no_secret);
-    tcase_add_test(tc, a_file_of_variables_is_lines);
-    tcase_add_test(tc, a_file_of_variables_may_come_from_windows);
-    tcase_add_loop_test(tc, an_object_s_name_does_not_lead_to_another_bucket, 0,
-                        sizeof detours / sizeof *detours);
-    tcase_add_test(tc, a_worker_that_keeps_nothing_says_so);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

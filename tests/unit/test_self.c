@@ -25,7 +25,7 @@ static const struct {
     {"no host", {.name = "m", .zone = "z", .advertise = "a b"}, "\"a b\" is not a host"},
 };
 
-START_TEST(what_is_lacking_is_named)
+TEST(what_is_lacking_is_named, .rows = ROWS(lacking))
 {
     struct member member;
     char *problem = manager_identity_describe(&lacking[_i].options, &member);
@@ -33,9 +33,8 @@ START_TEST(what_is_lacking_is_named)
     ck_assert_msg(problem && strstr(problem, lacking[_i].says), "%s: %s", lacking[_i].why, problem);
     free(problem);
 }
-END_TEST
 
-START_TEST(ports_and_hosts_have_defaults)
+TEST(ports_and_hosts_have_defaults)
 {
     struct manager_options options = {.name = "m1", .zone = "z"};
     struct member member;
@@ -50,9 +49,8 @@ START_TEST(ports_and_hosts_have_defaults)
     ck_assert_ptr_null(manager_identity_describe(&options, &member));
     ck_assert_str_eq(member.host, "manager-1.example");
 }
-END_TEST
 
-START_TEST(flags_may_repeat_what_is_stored_but_not_change_it)
+TEST(flags_may_repeat_what_is_stored_but_not_change_it)
 {
     const struct {
         struct manager_options options;
@@ -79,9 +77,8 @@ START_TEST(flags_may_repeat_what_is_stored_but_not_change_it)
         free(problem);
     }
 }
-END_TEST
 
-START_TEST(who_was_stored_is_found_again)
+TEST(who_was_stored_is_found_again)
 {
     char dir[] = "/tmp/self-XXXXXX";
     struct manager_identity self, found;
@@ -103,9 +100,8 @@ START_TEST(who_was_stored_is_found_again)
     env_free(env);
     ck_assert_int_eq(env_remove(dir), 0);
 }
-END_TEST
 
-START_TEST(the_port_to_join_by_may_be_left_out)
+TEST(the_port_to_join_by_may_be_left_out)
 {
     static const char *const cases[][2] = {
         {"h", "h:4512"}, {"h:1", "h:1"}, {"[::1]", "[::1]:4512"}, {"[::1]:7", "[::1]:7"}};
@@ -116,17 +112,4 @@ START_TEST(the_port_to_join_by_may_be_left_out)
         ck_assert_str_eq(address, cases[i][1]);
         free(address);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("self");
-
-    tcase_add_loop_test(tc, what_is_lacking_is_named, 0, sizeof lacking / sizeof *lacking);
-    tcase_add_test(tc, ports_and_hosts_have_defaults);
-    tcase_add_test(tc, flags_may_repeat_what_is_stored_but_not_change_it);
-    tcase_add_test(tc, who_was_stored_is_found_again);
-    tcase_add_test(tc, the_port_to_join_by_may_be_left_out);
-    return run_cases("self", tc);
 }

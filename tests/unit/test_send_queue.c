@@ -111,7 +111,7 @@ static void receive_all(unsigned from, unsigned end)
         ck_assert_uint_eq(receive(), from);
 }
 
-START_TEST(messages_wait_for_a_listener_and_are_kept_until_it_has_read_them)
+TEST(messages_wait_for_a_listener_and_are_kept_until_it_has_read_them)
 {
     open_queue(MANY, SIZE_MAX);
     add(MANY);
@@ -126,9 +126,8 @@ START_TEST(messages_wait_for_a_listener_and_are_kept_until_it_has_read_them)
     ck_assert_uint_eq(send_queue_due_ms(queue), 0);
     ck_assert_uint_eq(send_queue_dropped(queue), 0);
 }
-END_TEST
 
-START_TEST(what_is_beyond_a_limit_is_dropped_and_counted)
+TEST(what_is_beyond_a_limit_is_dropped_and_counted, .rows = 2)
 {
     open_queue(_i ? MANY : 5, _i ? 5 * MESSAGE_BYTES : SIZE_MAX);
     add(12);
@@ -139,9 +138,8 @@ START_TEST(what_is_beyond_a_limit_is_dropped_and_counted)
     add(1);
     ck_assert_uint_eq(receive(), 12);
 }
-END_TEST
 
-START_TEST(a_listener_that_does_not_read_holds_nobody_up)
+TEST(a_listener_that_does_not_read_holds_nobody_up)
 {
     listen_at("socket");
     open_queue(1, SIZE_MAX);
@@ -152,9 +150,8 @@ START_TEST(a_listener_that_does_not_read_holds_nobody_up)
     ck_assert_uint_eq(send_queue_count(queue) + send_queue_dropped(queue), added);
     receive_all(0, (unsigned)send_queue_count(queue));
 }
-END_TEST
 
-START_TEST(the_next_listener_gets_whole_messages_and_all_that_the_last_had_not_read)
+TEST(the_next_listener_gets_whole_messages_and_all_that_the_last_had_not_read)
 {
     unsigned first;
 
@@ -169,9 +166,8 @@ START_TEST(the_next_listener_gets_whole_messages_and_all_that_the_last_had_not_r
     ck_assert(first > 0 && first <= 700);
     receive_all(first + 1, MANY);
 }
-END_TEST
 
-START_TEST(what_a_listener_has_read_to_the_end_is_not_sent_again)
+TEST(what_a_listener_has_read_to_the_end_is_not_sent_again)
 {
     listen_at("socket");
     open_queue(MANY, SIZE_MAX);
@@ -182,9 +178,8 @@ START_TEST(what_a_listener_has_read_to_the_end_is_not_sent_again)
     add(1);
     ck_assert_uint_eq(receive(), 3);
 }
-END_TEST
 
-START_TEST(a_link_to_another_socket_is_not_followed)
+TEST(a_link_to_another_socket_is_not_followed)
 {
     listen_at("other");
     ck_assert_int_eq(symlink("other", "socket"), 0);
@@ -195,18 +190,5 @@ START_TEST(a_link_to_another_socket_is_not_followed)
     ck_assert_int_eq(rename("other", "socket"), 0);
     ck_assert_uint_eq(receive(), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("send_queue");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, messages_wait_for_a_listener_and_are_kept_until_it_has_read_them);
-    tcase_add_loop_test(tc, what_is_beyond_a_limit_is_dropped_and_counted, 0, 2);
-    tcase_add_test(tc, a_listener_that_does_not_read_holds_nobody_up);
-    tcase_add_test(tc, the_next_listener_gets_whole_messages_and_all_that_the_last_had_not_read);
-    tcase_add_test(tc, what_a_listener_has_read_to_the_end_is_not_sent_again);
-    tcase_add_test(tc, a_link_to_another_socket_is_not_followed);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -9,7 +9,7 @@ enum { SEQS = 500 };
 
 static int things[SEQS]; /* Their addresses are the values. */
 
-START_TEST(an_empty_map_has_nothing)
+TEST(an_empty_map_has_nothing)
 {
     struct seqmap map = {0};
     size_t at = 0;
@@ -19,10 +19,9 @@ START_TEST(an_empty_map_has_nothing)
     ck_assert_ptr_null(seqmap_next(&map, &at));
     seqmap_fini(&map);
 }
-END_TEST
 
 /* Against an array that says what is in the map. */
-START_TEST(what_was_added_and_not_removed_is_there)
+TEST(what_was_added_and_not_removed_is_there, .rows = 5)
 {
     struct seqmap map = {0};
     struct rng rng;
@@ -47,9 +46,8 @@ START_TEST(what_was_added_and_not_removed_is_there)
         ck_assert_ptr_eq(seqmap_get(&map, seq * 64), in[seq] ? &things[seq] : NULL);
     seqmap_fini(&map);
 }
-END_TEST
 
-START_TEST(a_walk_meets_everything_once)
+TEST(a_walk_meets_everything_once)
 {
     struct seqmap map = {0};
     int met[SEQS] = {0};
@@ -63,15 +61,4 @@ START_TEST(a_walk_meets_everything_once)
     for (int i = 0; i < SEQS; i++)
         ck_assert_int_eq(met[i], 1);
     seqmap_fini(&map);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("seqmap");
-
-    tcase_add_test(tc, an_empty_map_has_nothing);
-    tcase_add_loop_test(tc, what_was_added_and_not_removed_is_there, 0, 5);
-    tcase_add_test(tc, a_walk_meets_everything_once);
-    return run_cases("seqmap", tc);
 }

@@ -28,7 +28,7 @@ static const struct {
     {"cais:lost_after", "9", "Tags that begin with cais:", {0}},
 };
 
-START_TEST(tags_mean_what_they_say_or_are_refused)
+TEST(tags_mean_what_they_say_or_are_refused, .rows = ROWS(rows))
 {
     Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
     struct service_tags out;
@@ -47,7 +47,6 @@ START_TEST(tags_mean_what_they_say_or_are_refused)
     ck_assert_int_eq(out.stop_first, rows[_i].says.stop_first);
     ck_assert_int_eq(out.rebalance, rows[_i].says.rebalance);
 }
-END_TEST
 
 #define OURS "arn:aws:ecs:us-east-1:000000000000:"
 #define ID   "0123456789abcdef0123456789abcdef"
@@ -70,7 +69,7 @@ static const struct {
     {"", ARN_KINDS, NULL, NULL},
 };
 
-START_TEST(an_arn_is_taken_apart)
+TEST(an_arn_is_taken_apart, .rows = ROWS(arns))
 {
     scope(arn_resource_fini) struct arn_resource out = {0};
     int r = arn_parse_resource(arns[_i].arn, &out);
@@ -83,14 +82,4 @@ START_TEST(an_arn_is_taken_apart)
     ck_assert_int_eq(out.kind, arns[_i].kind);
     ck_assert_str_eq(out.name, arns[_i].name);
     ck_assert_str_eq(out.cluster ? out.cluster : "", arns[_i].cluster ? arns[_i].cluster : "");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("tables");
-
-    tcase_add_loop_test(tc, tags_mean_what_they_say_or_are_refused, 0, sizeof rows / sizeof *rows);
-    tcase_add_loop_test(tc, an_arn_is_taken_apart, 0, sizeof arns / sizeof *arns);
-    return run_cases("service_tags", tc);
 }

@@ -97,7 +97,7 @@ void __wrap_survey(struct survey_question *questions, size_t count, unsigned tim
                 state == '+' || (state == '~' && balancer_requests++ % 2 == 0);
 }
 
-START_TEST(what_comes_up_or_is_replaced_is_no_gap)
+TEST(what_comes_up_or_is_replaced_is_no_gap, .rows = ROWS(rows))
 {
     static const char letters[] = {
         [WATCH_NOBODY] = '.', [WATCH_SILENT] = 's', [WATCH_IN_PART] = 'p', [WATCH_ANSWERED] = 'a'};
@@ -113,13 +113,4 @@ START_TEST(what_comes_up_or_is_replaced_is_no_gap)
     ck_assert_msg(strcmp(seen, rows[_i].seen) == 0, "%s: %s", rows[_i].why, seen);
     ck_assert_uint_eq(service_watch_requests(watch).balancer_failed, rows[_i].balancer_failed);
     service_watch_free(watch);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *watch = tcase_create("service_watch");
-
-    tcase_add_loop_test(watch, what_comes_up_or_is_replaced_is_no_gap, 0, ROWS(rows));
-    return run_cases("service_watch", watch);
 }

@@ -158,7 +158,7 @@ static void observe(unsigned task, State__TaskState state)
     free(id);
 }
 
-START_TEST(each_pull_says_how_the_worker_is_once_somebody_has_looked)
+TEST(each_pull_says_how_the_worker_is_once_somebody_has_looked)
 {
     settle(3);
     session_impaired(session, "");
@@ -169,11 +169,10 @@ START_TEST(each_pull_says_how_the_worker_is_once_somebody_has_looked)
     say_pulled(WORKER__OUTCOME__OK, 3, 9);
     asked_is("pull 9, (no skopeo), pull 9, (no skopeo), ");
 }
-END_TEST
 
 /* ---- the order of things */
 
-START_TEST(reports_come_before_the_first_pull_and_each_answer_brings_the_next)
+TEST(reports_come_before_the_first_pull_and_each_answer_brings_the_next)
 {
     observe(1, STATE__TASK_STATE__TASK_RUNNING);
     open_session(1, SEED);
@@ -191,9 +190,8 @@ START_TEST(reports_come_before_the_first_pull_and_each_answer_brings_the_next)
     ck_assert_uint_eq(obeyed, 1);
     ck_assert_uint_eq(session_deadline_ms(session), UINT64_MAX);
 }
-END_TEST
 
-START_TEST(news_goes_beside_the_waiting_pull_one_report_at_a_time)
+TEST(news_goes_beside_the_waiting_pull_one_report_at_a_time)
 {
     settle(1);
     observe(1, STATE__TASK_STATE__TASK_RUNNING);
@@ -208,10 +206,9 @@ START_TEST(news_goes_beside_the_waiting_pull_one_report_at_a_time)
     asked_is("");
     ck_assert(!agent_owes_reports(agent));
 }
-END_TEST
 
 /* Much later, and the manager would think us lost. */
-START_TEST(what_could_not_be_obeyed_is_asked_for_again_a_little_later)
+TEST(what_could_not_be_obeyed_is_asked_for_again_a_little_later)
 {
     settle(1);
     obeying_fails = true;
@@ -223,11 +220,10 @@ START_TEST(what_could_not_be_obeyed_is_asked_for_again_a_little_later)
     wait_for_it();
     asked_is("pull 0, ");
 }
-END_TEST
 
 /* ---- the search */
 
-START_TEST(every_manager_is_tried_once_in_a_round_and_rounds_become_slow)
+TEST(every_manager_is_tried_once_in_a_round_and_rounds_become_slow)
 {
     uint64_t slowest = 0;
 
@@ -250,9 +246,8 @@ START_TEST(every_manager_is_tried_once_in_a_round_and_rounds_become_slow)
     }
     ck_assert_uint_ge(slowest, ROUND_MOST_MS / 2);
 }
-END_TEST
 
-START_TEST(a_hint_is_followed_at_once_but_not_for_ever)
+TEST(a_hint_is_followed_at_once_but_not_for_ever)
 {
     open_session(1, SEED);
     wait_for_it();
@@ -266,9 +261,8 @@ START_TEST(a_hint_is_followed_at_once_but_not_for_ever)
     ck_assert(!link_is_up);
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
 }
-END_TEST
 
-START_TEST(a_hint_that_cannot_be_dialled_is_none)
+TEST(a_hint_that_cannot_be_dialled_is_none)
 {
     open_session(1, SEED);
     wait_for_it();
@@ -276,9 +270,8 @@ START_TEST(a_hint_that_cannot_be_dialled_is_none)
     asked_is("dial m1, register, hang up, ");
     ck_assert_uint_ne(session_deadline_ms(session), UINT64_MAX);
 }
-END_TEST
 
-START_TEST(a_silent_manager_is_left_out_for_a_while)
+TEST(a_silent_manager_is_left_out_for_a_while)
 {
     uint64_t silent_ms;
 
@@ -298,9 +291,8 @@ START_TEST(a_silent_manager_is_left_out_for_a_while)
     say_registered(WORKER__OUTCOME__NOT_LEADER, "m1", 1);
     ck_assert(strstr(buffer_text(&asked), "dial m1"));
 }
-END_TEST
 
-START_TEST(a_refused_connection_is_not_silence_and_one_never_made_is)
+TEST(a_refused_connection_is_not_silence_and_one_never_made_is)
 {
     open_session(2, SEED_OF_M1);
     wait_for_it();
@@ -313,9 +305,8 @@ START_TEST(a_refused_connection_is_not_silence_and_one_never_made_is)
     say_registered(WORKER__OUTCOME__NOT_LEADER, "m2", 1);
     ck_assert(!strstr(buffer_text(&asked), "dial m2"));
 }
-END_TEST
 
-START_TEST(a_machine_that_cannot_connect_tries_later)
+TEST(a_machine_that_cannot_connect_tries_later)
 {
     open_session(3, SEED);
     link_fails = true;
@@ -324,9 +315,8 @@ START_TEST(a_machine_that_cannot_connect_tries_later)
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
     ck_assert_uint_le(session_deadline_ms(session), now_ms + 2 * ROUND_FIRST_MS);
 }
-END_TEST
 
-START_TEST(who_is_refused_asks_again_later)
+TEST(who_is_refused_asks_again_later)
 {
     open_session(1, SEED);
     wait_for_it();
@@ -336,11 +326,10 @@ START_TEST(who_is_refused_asks_again_later)
     wait_for_it();
     asked_is("dial m1, register, ");
 }
-END_TEST
 
 /* ---- the fence */
 
-START_TEST(nothing_of_an_older_term_is_obeyed)
+TEST(nothing_of_an_older_term_is_obeyed)
 {
     settle(5);
     say_pulled(WORKER__OUTCOME__OK, 4, 9);
@@ -348,9 +337,8 @@ START_TEST(nothing_of_an_older_term_is_obeyed)
     ck_assert(!session_is_registered(session));
     asked_is("hang up, dial m1, register, ");
 }
-END_TEST
 
-START_TEST(an_acknowledgement_of_an_older_term_is_none)
+TEST(an_acknowledgement_of_an_older_term_is_none)
 {
     settle(5);
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
@@ -359,20 +347,18 @@ START_TEST(an_acknowledgement_of_an_older_term_is_none)
     ck_assert(agent_owes_reports(agent));
     ck_assert(!session_is_registered(session));
 }
-END_TEST
 
-START_TEST(a_newer_term_is_remembered_before_it_is_obeyed)
+TEST(a_newer_term_is_remembered_before_it_is_obeyed)
 {
     settle(5);
     say_pulled(WORKER__OUTCOME__OK, 6, 9);
     ck_assert_uint_eq(heard, 6);
     ck_assert_uint_eq(obeyed, 1);
 }
-END_TEST
 
 /* ---- what is lost */
 
-START_TEST(a_lost_connection_loses_no_report)
+TEST(a_lost_connection_loses_no_report)
 {
     settle(1);
     observe(1, STATE__TASK_STATE__TASK_STOPPED);
@@ -382,9 +368,8 @@ START_TEST(a_lost_connection_loses_no_report)
     say_registered(WORKER__OUTCOME__OK, "", 2);
     asked_is("report 1, hang up, dial m1, register, report 1, ");
 }
-END_TEST
 
-START_TEST(a_manager_that_asks_again_and_again_is_left)
+TEST(a_manager_that_asks_again_and_again_is_left)
 {
     settle(1);
     for (unsigned i = 0; i < 3; i++) {
@@ -396,11 +381,10 @@ START_TEST(a_manager_that_asks_again_and_again_is_left)
     ck_assert(!link_is_up);
     ck_assert_uint_gt(session_deadline_ms(session), now_ms);
 }
-END_TEST
 
 /* The simulator's seed 5063: managers were replaced one by one while this worker was registered
  * with one that stayed, until that one went too. */
-START_TEST(who_is_registered_hears_of_managers_that_come)
+TEST(who_is_registered_hears_of_managers_that_come)
 {
     char *names[] = {"m1", "m7"};
 
@@ -411,9 +395,8 @@ START_TEST(who_is_registered_hears_of_managers_that_come)
     say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
     asked_is("hang up, dial m7, register, hang up, dial m1, register, ");
 }
-END_TEST
 
-START_TEST(managers_that_went_leave_room_for_those_that_come)
+TEST(managers_that_went_leave_room_for_those_that_come)
 {
     char name[16], *names[] = {"m1", name};
 
@@ -427,10 +410,9 @@ START_TEST(managers_that_went_leave_room_for_those_that_come)
     say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
     asked_is("hang up, dial m49, register, hang up, dial m1, register, ");
 }
-END_TEST
 
 /* Thousands lose their leader at once: each comes back when its turn is, and only once so. */
-START_TEST(where_there_are_many_each_comes_back_in_its_turn)
+TEST(where_there_are_many_each_comes_back_in_its_turn)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
     struct manager_answer answer;
@@ -448,9 +430,8 @@ START_TEST(where_there_are_many_each_comes_back_in_its_turn)
     say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
     ck_assert_uint_le(session_deadline_ms(session), now_ms + ROUND_EARLY_MS);
 }
-END_TEST
 
-START_TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)
+TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)
 {
     Worker__PullResponse response = WORKER__PULL_RESPONSE__INIT;
     struct manager_answer answer;
@@ -470,10 +451,9 @@ START_TEST(many_turn_to_who_will_probably_lead_and_then_to_the_others)
     say_failed(LINK_REGISTER, GRPC_UNAVAILABLE);
     asked_is("hang up, dial m3, register, ");
 }
-END_TEST
 
 /* The next leader may be lost before it has answered a Pull. */
-START_TEST(who_has_just_come_back_knows_where_to_turn_next)
+TEST(who_has_just_come_back_knows_where_to_turn_next)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
     struct manager_answer answer;
@@ -491,9 +471,8 @@ START_TEST(who_has_just_come_back_knows_where_to_turn_next)
     wait_for_it();
     asked_is("dial m2, register, pull 0, hang up, dial m1, register, ");
 }
-END_TEST
 
-START_TEST(who_finds_a_crowd_waits_for_longer)
+TEST(who_finds_a_crowd_waits_for_longer)
 {
     open_session(1, SEED);
     wait_for_it();
@@ -501,9 +480,8 @@ START_TEST(who_finds_a_crowd_waits_for_longer)
     asked_is("dial m1, register, hang up, ");
     ck_assert_uint_ge(session_deadline_ms(session), now_ms + CROWD_MS / 2);
 }
-END_TEST
 
-START_TEST(a_manager_with_a_crowd_is_tried_again_before_the_others)
+TEST(a_manager_with_a_crowd_is_tried_again_before_the_others)
 {
     open_session(3, SEED);
     for (unsigned i = 0; i < 3; i++) {
@@ -515,9 +493,8 @@ START_TEST(a_manager_with_a_crowd_is_tried_again_before_the_others)
     wait_for_it();
     asked_is("dial m2, register, ");
 }
-END_TEST
 
-START_TEST(who_begins_where_is_the_seeds)
+TEST(who_begins_where_is_the_seeds)
 {
     bool began[3] = {false};
 
@@ -531,36 +508,5 @@ START_TEST(who_begins_where_is_the_seeds)
     session = NULL;
     ck_assert(began[0] && began[1] && began[2]);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("session");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_pull_says_how_the_worker_is_once_somebody_has_looked);
-    tcase_add_test(tc, reports_come_before_the_first_pull_and_each_answer_brings_the_next);
-    tcase_add_test(tc, news_goes_beside_the_waiting_pull_one_report_at_a_time);
-    tcase_add_test(tc, what_could_not_be_obeyed_is_asked_for_again_a_little_later);
-    tcase_add_test(tc, every_manager_is_tried_once_in_a_round_and_rounds_become_slow);
-    tcase_add_test(tc, a_hint_is_followed_at_once_but_not_for_ever);
-    tcase_add_test(tc, a_hint_that_cannot_be_dialled_is_none);
-    tcase_add_test(tc, a_silent_manager_is_left_out_for_a_while);
-    tcase_add_test(tc, a_refused_connection_is_not_silence_and_one_never_made_is);
-    tcase_add_test(tc, a_machine_that_cannot_connect_tries_later);
-    tcase_add_test(tc, who_is_refused_asks_again_later);
-    tcase_add_test(tc, nothing_of_an_older_term_is_obeyed);
-    tcase_add_test(tc, an_acknowledgement_of_an_older_term_is_none);
-    tcase_add_test(tc, a_newer_term_is_remembered_before_it_is_obeyed);
-    tcase_add_test(tc, a_lost_connection_loses_no_report);
-    tcase_add_test(tc, a_manager_that_asks_again_and_again_is_left);
-    tcase_add_test(tc, who_is_registered_hears_of_managers_that_come);
-    tcase_add_test(tc, managers_that_went_leave_room_for_those_that_come);
-    tcase_add_test(tc, where_there_are_many_each_comes_back_in_its_turn);
-    tcase_add_test(tc, many_turn_to_who_will_probably_lead_and_then_to_the_others);
-    tcase_add_test(tc, who_has_just_come_back_knows_where_to_turn_next);
-    tcase_add_test(tc, who_finds_a_crowd_waits_for_longer);
-    tcase_add_test(tc, a_manager_with_a_crowd_is_tried_again_before_the_others);
-    tcase_add_test(tc, who_begins_where_is_the_seeds);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

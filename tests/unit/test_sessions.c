@@ -12,7 +12,7 @@ static struct session *identify(unsigned worker, uint64_t number)
     return session;
 }
 
-START_TEST(a_worker_has_one_session)
+TEST(a_worker_has_one_session)
 {
     struct session *second = sessions_get(&sessions, 2);
 
@@ -25,9 +25,8 @@ START_TEST(a_worker_has_one_session)
     sessions_clear(&sessions);
     ck_assert_ptr_null(sessions_find(&sessions, 2));
 }
-END_TEST
 
-START_TEST(who_registered_is_known_by_its_number)
+TEST(who_registered_is_known_by_its_number)
 {
     uint64_t seq = register_worker(1, "", 1, 1, 7);
 
@@ -37,17 +36,15 @@ START_TEST(who_registered_is_known_by_its_number)
     ck_assert_uint_eq(identify(1, 7)->worker_seq, seq);
     sessions_clear(&sessions);
 }
-END_TEST
 
-START_TEST(who_was_lost_has_to_register)
+TEST(who_was_lost_has_to_register)
 {
     lose_worker(register_worker(1, "", 1, 1, 7));
     ck_assert_ptr_null(identify(1, 7));
     sessions_clear(&sessions);
 }
-END_TEST
 
-START_TEST(a_new_leader_has_heard_of_all_who_are_connected)
+TEST(a_new_leader_has_heard_of_all_who_are_connected)
 {
     uint64_t here = register_worker(1, "", 1, 1, 1), lost = register_worker(2, "", 1, 1, 1);
 
@@ -59,7 +56,5 @@ START_TEST(a_new_leader_has_heard_of_all_who_are_connected)
     ck_assert_ptr_null(sessions_find(&sessions, lost));
     sessions_clear(&sessions);
 }
-END_TEST
 
-RUN_TESTS("sessions", a_worker_has_one_session, who_registered_is_known_by_its_number,
-          who_was_lost_has_to_register, a_new_leader_has_heard_of_all_who_are_connected)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -58,7 +58,7 @@ static void tear_down(void)
     unsetenv("CAIS_RUNTIME");
 }
 
-START_TEST(the_file_comes_first_then_variables_then_flags)
+TEST(the_file_comes_first_then_variables_then_flags)
 {
     char **argv;
     int argc;
@@ -74,9 +74,8 @@ START_TEST(the_file_comes_first_then_variables_then_flags)
     ck_assert_str_eq(argv[4], "--zone=c");
     ck_assert_ptr_null(argv[5]);
 }
-END_TEST
 
-START_TEST(a_switch_is_given_only_when_it_is_on)
+TEST(a_switch_is_given_only_when_it_is_on)
 {
     char **argv;
     int argc;
@@ -89,9 +88,8 @@ START_TEST(a_switch_is_given_only_when_it_is_on)
     ck_assert_int_eq(argc, 2);
     ck_assert_str_eq(argv[1], "--quiet");
 }
-END_TEST
 
-START_TEST(another_verbs_setting_is_passed_over)
+TEST(another_verbs_setting_is_passed_over)
 {
     char **argv;
     int argc;
@@ -101,9 +99,8 @@ START_TEST(another_verbs_setting_is_passed_over)
     ck_assert_int_eq(arguments(1, &argc, &argv), 0);
     ck_assert_int_eq(argc, 1);
 }
-END_TEST
 
-START_TEST(a_line_without_an_equals_sign_is_refused)
+TEST(a_line_without_an_equals_sign_is_refused)
 {
     char **argv;
     int argc;
@@ -111,7 +108,6 @@ START_TEST(a_line_without_an_equals_sign_is_refused)
     write_file("zone a\n");
     ck_assert_int_eq(arguments(1, &argc, &argv), -EINVAL);
 }
-END_TEST
 
 /* Gives what settings_arguments() said on standard error; "": it succeeded. */
 static char *said_of(const char *text)
@@ -143,16 +139,15 @@ static const struct {
     {"quiet\n", ":1: not of the form `name = value`\n"},
 };
 
-START_TEST(what_is_wrong_is_told_with_its_line)
+TEST(what_is_wrong_is_told_with_its_line, .rows = ROWS(wrong))
 {
     char *said = said_of(wrong[_i].text);
 
     ck_assert_int_eq(strncmp(said, path, strlen(path)), 0);
     ck_assert_str_eq(said + strlen(path), wrong[_i].says);
 }
-END_TEST
 
-START_TEST(a_variable_that_nothing_knows_is_refused)
+TEST(a_variable_that_nothing_knows_is_refused)
 {
     setenv("CAIS_BNID", "::1", 1);
     ck_assert_str_eq(said_of(""), "CAIS_BNID: no verb of cais and no task knows this variable\n");
@@ -160,7 +155,6 @@ START_TEST(a_variable_that_nothing_knows_is_refused)
     setenv("CAIS_TASK_ID", "1", 1);
     ck_assert_str_eq(said_of(""), "");
 }
-END_TEST
 
 static const char *const saved[] = {
     "zone = a b\nquiet = true\n",
@@ -174,7 +168,7 @@ static const char *const saved[] = {
     "zone = 'a b' # where it is\nquiet = 1\n",
 };
 
-START_TEST(a_file_is_read_however_people_save_it)
+TEST(a_file_is_read_however_people_save_it, .rows = ROWS(saved))
 {
     char **argv;
     int argc;
@@ -185,9 +179,8 @@ START_TEST(a_file_is_read_however_people_save_it)
     ck_assert_str_eq(argv[1], "--zone=a b");
     ck_assert_str_eq(argv[2], "--quiet");
 }
-END_TEST
 
-START_TEST(what_is_no_comment_and_no_quote_stays)
+TEST(what_is_no_comment_and_no_quote_stays)
 {
     char **argv;
     int argc;
@@ -198,7 +191,6 @@ START_TEST(what_is_no_comment_and_no_quote_stays)
     ck_assert_str_eq(argv[2], "--zone=x=\"1\"");
     ck_assert_str_eq(argv[3], "--zone=\"a\" \"b\"");
 }
-END_TEST
 
 static error_t parse_port(int key, char *arg, struct argp_state *state)
 {
@@ -232,7 +224,7 @@ static char *refusal(int typed_count, char **flags)
     return said;
 }
 
-START_TEST(a_value_that_is_none_is_told_with_its_line)
+TEST(a_value_that_is_none_is_told_with_its_line)
 {
     char *flags[] = {"cais manager", "--api-port=y", NULL};
     char expected[200];
@@ -246,7 +238,6 @@ START_TEST(a_value_that_is_none_is_told_with_its_line)
     setenv("CAIS_API_PORT", "z", 1);
     ck_assert_ptr_nonnull(strstr(refusal(1, flags), ": CAIS_API_PORT: --api-port: \"z\" is not"));
 }
-END_TEST
 
 static void ask_help(bool worker)
 {
@@ -260,7 +251,7 @@ static void ask_help(bool worker)
         manager_options_parse(2, flags, &manager);
 }
 
-START_TEST(each_flag_is_a_setting_that_all_verbs_know)
+TEST(each_flag_is_a_setting_that_all_verbs_know, .rows = 2)
 {
     FILE *to = tmpfile();
     char line[300], name[100];
@@ -285,10 +276,9 @@ START_TEST(each_flag_is_a_setting_that_all_verbs_know)
     fclose(to);
     ck_assert_int_gt(count, 20);
 }
-END_TEST
 
 /* Or a `cais` that is started with it would end at once. */
-START_TEST(each_variable_that_the_project_speaks_of_is_known)
+TEST(each_variable_that_the_project_speaks_of_is_known)
 {
     FILE *found = tmpfile();
     char name[200];
@@ -308,9 +298,8 @@ START_TEST(each_variable_that_the_project_speaks_of_is_known)
                       name);
     fclose(found);
 }
-END_TEST
 
-START_TEST(a_file_that_cannot_be_opened_is_told)
+TEST(a_file_that_cannot_be_opened_is_told)
 {
     char **argv, target[sizeof path], said[200] = "";
     int argc, before = dup(STDERR_FILENO), r;
@@ -332,9 +321,8 @@ START_TEST(a_file_that_cannot_be_opened_is_told)
     ck_assert_int_eq(r, -ELOOP);
     ck_assert_ptr_nonnull(strstr(said, path));
 }
-END_TEST
 
-START_TEST(a_file_that_cannot_be_read_is_refused)
+TEST(a_file_that_cannot_be_read_is_refused)
 {
     char **argv;
     int argc;
@@ -345,9 +333,8 @@ START_TEST(a_file_that_cannot_be_read_is_refused)
     ck_assert_int_eq(arguments(1, &argc, &argv), -EISDIR);
     rmdir(path);
 }
-END_TEST
 
-START_TEST(no_file_is_fine)
+TEST(no_file_is_fine)
 {
     char **argv;
     int argc;
@@ -356,12 +343,11 @@ START_TEST(no_file_is_fine)
     ck_assert_int_eq(arguments(2, &argc, &argv), 0);
     ck_assert_int_eq(argc, 2);
 }
-END_TEST
 
 static const char *const naming[][2] = {
     {"--config", "%s"}, {"--config=%s", "-q"}, {"--conf", "%s"}, {"-q", "--config=%s"}};
 
-START_TEST(a_named_file_is_read_in_place_of_the_usual_one)
+TEST(a_named_file_is_read_in_place_of_the_usual_one, .rows = ROWS(naming))
 {
     char first[64], second[64], *words[] = {"cais", first, second, NULL};
     int argc;
@@ -373,9 +359,8 @@ START_TEST(a_named_file_is_read_in_place_of_the_usual_one)
     ck_assert_int_eq(settings_arguments(options, "/", 3, words, &argc, &given), 0);
     ck_assert_str_eq(given[1], "--zone=named");
 }
-END_TEST
 
-START_TEST(a_named_file_has_to_exist_and_cannot_name_another)
+TEST(a_named_file_has_to_exist_and_cannot_name_another)
 {
     char *absent[] = {"cais", "--config", "/nonexistent", NULL};
     char *behind_dashes[] = {"cais", "--", "--config", "/nonexistent", NULL}, **argv;
@@ -386,28 +371,5 @@ START_TEST(a_named_file_has_to_exist_and_cannot_name_another)
     write_file("config = /dev/null\n");
     ck_assert_int_eq(arguments(1, &argc, &argv), -EINVAL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("settings");
-
-    tcase_add_checked_fixture(tc, NULL, tear_down);
-    tcase_add_test(tc, the_file_comes_first_then_variables_then_flags);
-    tcase_add_test(tc, a_switch_is_given_only_when_it_is_on);
-    tcase_add_test(tc, another_verbs_setting_is_passed_over);
-    tcase_add_test(tc, a_line_without_an_equals_sign_is_refused);
-    tcase_add_loop_test(tc, what_is_wrong_is_told_with_its_line, 0, ROWS(wrong));
-    tcase_add_test(tc, a_variable_that_nothing_knows_is_refused);
-    tcase_add_loop_test(tc, a_file_is_read_however_people_save_it, 0, ROWS(saved));
-    tcase_add_test(tc, what_is_no_comment_and_no_quote_stays);
-    tcase_add_test(tc, a_value_that_is_none_is_told_with_its_line);
-    tcase_add_loop_test(tc, each_flag_is_a_setting_that_all_verbs_know, 0, 2);
-    tcase_add_test(tc, each_variable_that_the_project_speaks_of_is_known);
-    tcase_add_test(tc, a_file_that_cannot_be_opened_is_told);
-    tcase_add_test(tc, a_file_that_cannot_be_read_is_refused);
-    tcase_add_test(tc, no_file_is_fine);
-    tcase_add_loop_test(tc, a_named_file_is_read_in_place_of_the_usual_one, 0, ROWS(naming));
-    tcase_add_test(tc, a_named_file_has_to_exist_and_cannot_name_another);
-    return run_cases("settings", tc);
-}
+SUITE(.tear_down = tear_down);

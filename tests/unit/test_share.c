@@ -62,7 +62,7 @@ static const struct {
     {{"blue", 2, 0}, {"green", 0, 1}, 1, 1, 0}, {{"blue", 2, 0}, {"green", 0, 1}, 7, 2, 5},
 };
 
-START_TEST(tasks_are_shared_out_by_base_and_weight)
+TEST(tasks_are_shared_out_by_base_and_weight, .rows = ROWS(cases))
 {
     struct view_share shares[] = {cases[_i].blue, cases[_i].green};
     struct world_service *service = add_service(cases[_i].desired, shares, 2);
@@ -77,9 +77,8 @@ START_TEST(tasks_are_shared_out_by_base_and_weight)
     ck_assert_uint_eq(in_pool(service, "blue"), cases[_i].in_blue);
     ck_assert_uint_eq(in_pool(service, "green"), cases[_i].in_green);
 }
-END_TEST
 
-START_TEST(what_was_lost_comes_back_where_it_is_missing)
+TEST(what_was_lost_comes_back_where_it_is_missing)
 {
     const struct view_share shares[] = {{"blue", 0, 1}, {"green", 0, 1}};
     struct world_service *service = add_service(6, shares, 2);
@@ -89,7 +88,6 @@ START_TEST(what_was_lost_comes_back_where_it_is_missing)
     ck_assert_uint_eq(in_pool(service, "blue"), 3);
     ck_assert_uint_eq(in_pool(service, "green"), 3);
 }
-END_TEST
 
 static size_t marked(void)
 {
@@ -99,7 +97,7 @@ static size_t marked(void)
     return size.queued;
 }
 
-START_TEST(a_pool_without_room_is_waited_for)
+TEST(a_pool_without_room_is_waited_for)
 {
     const struct view_share shares[] = {{"blue", 0, 1}, {"FARGATE_SPOT", 0, 1}};
     struct world_service *service = add_service(6, shares, 2);
@@ -117,9 +115,8 @@ START_TEST(a_pool_without_room_is_waited_for)
     ck_assert_uint_eq(in_pool(service, "blue"), 3);
     ck_assert_uint_eq(in_pool(service, "FARGATE_SPOT"), 3);
 }
-END_TEST
 
-START_TEST(fargate_s_machines_take_only_what_asks_for_them)
+TEST(fargate_s_machines_take_only_what_asks_for_them)
 {
     const struct view_share fargate = {"FARGATE", 0, 0};
     struct world_service *other = add_service(12, NULL, 0);
@@ -129,7 +126,6 @@ START_TEST(fargate_s_machines_take_only_what_asks_for_them)
     ck_assert_uint_eq(in_pool(other, "FARGATE"), 0);
     ck_assert_uint_eq(in_pool(service, "FARGATE"), 4);
 }
-END_TEST
 
 static struct place_result place_in(const struct view_share *shares, size_t share_count,
                                     uint32_t cpu, size_t count)
@@ -154,7 +150,7 @@ static size_t flights(void)
     return size.flights;
 }
 
-START_TEST(standalone_tasks_of_several_pools_are_one_result)
+TEST(standalone_tasks_of_several_pools_are_one_result)
 {
     const struct view_share shares[] = {{"blue", 0, 1}, {"green", 0, 1}};
     struct place_result result = place_in(shares, 2, 4096, 8);
@@ -171,9 +167,8 @@ START_TEST(standalone_tasks_of_several_pools_are_one_result)
     view_release(world.view, result.token, 0);
     place_result_fini(&result);
 }
-END_TEST
 
-START_TEST(an_empty_pool_is_said_to_be_one)
+TEST(an_empty_pool_is_said_to_be_one)
 {
     const struct view_share red = {"red", 0, 1}, spot = {"FARGATE_SPOT", 0, 1};
     struct place_result result = place_in(&red, 1, 1, 2);
@@ -195,7 +190,6 @@ START_TEST(an_empty_pool_is_said_to_be_one)
     free(text);
     place_result_fini(&result);
 }
-END_TEST
 
 static double reservation(const char *pool)
 {
@@ -205,7 +199,7 @@ static double reservation(const char *pool)
     return reservation_percent(&of);
 }
 
-START_TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
+TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
 {
     const struct view_share blue = {"blue", 0, 1}, red = {"red", 0, 1};
     struct world_service *service;
@@ -221,7 +215,6 @@ START_TEST(a_pool_s_reservation_is_what_is_needed_of_what_is_there)
     add_service(1, &red, 1);
     ck_assert_double_eq(reservation("red"), 200);
 }
-END_TEST
 
 /* Blue has three machines of 4096 cpu units, each with a task that fills it; then two services of
  * this kind come. */
@@ -262,7 +255,7 @@ static uint32_t blue_needs(void)
     return of.needed;
 }
 
-START_TEST(tasks_without_room_need_machines_that_would_take_them)
+TEST(tasks_without_room_need_machines_that_would_take_them, .rows = ROWS(shortfalls))
 {
     add_sized(3, 4096, 0, NULL);
     for (int i = 0; i < 2; i++)
@@ -271,16 +264,14 @@ START_TEST(tasks_without_room_need_machines_that_would_take_them)
     ck_assert_msg(blue_needs() == shortfalls[_i].needed, "%s: %u", shortfalls[_i].why,
                   blue_needs());
 }
-END_TEST
 
-START_TEST(tasks_that_fit_nowhere_keep_one_machine)
+TEST(tasks_that_fit_nowhere_keep_one_machine)
 {
     add_sized(5, 4097, 0, NULL);
     ck_assert_uint_eq(blue_needs(), 1);
 }
-END_TEST
 
-START_TEST(a_machine_that_has_just_come_is_not_needed_twice)
+TEST(a_machine_that_has_just_come_is_not_needed_twice)
 {
     uint64_t seq;
 
@@ -293,24 +284,5 @@ START_TEST(a_machine_that_has_just_come_is_not_needed_twice)
     world_settle(&world);
     ck_assert_uint_eq(blue_needs(), 4);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tcase = tcase_create("strategies");
-
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, tasks_are_shared_out_by_base_and_weight, 0,
-                        (int)(sizeof cases / sizeof cases[0]));
-    tcase_add_test(tcase, what_was_lost_comes_back_where_it_is_missing);
-    tcase_add_test(tcase, a_pool_without_room_is_waited_for);
-    tcase_add_test(tcase, fargate_s_machines_take_only_what_asks_for_them);
-    tcase_add_test(tcase, standalone_tasks_of_several_pools_are_one_result);
-    tcase_add_test(tcase, an_empty_pool_is_said_to_be_one);
-    tcase_add_test(tcase, a_pool_s_reservation_is_what_is_needed_of_what_is_there);
-    tcase_add_loop_test(tcase, tasks_without_room_need_machines_that_would_take_them, 0,
-                        ROWS(shortfalls));
-    tcase_add_test(tcase, tasks_that_fit_nowhere_keep_one_machine);
-    tcase_add_test(tcase, a_machine_that_has_just_come_is_not_needed_twice);
-    return run_cases("share", tcase);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

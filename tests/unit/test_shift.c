@@ -153,7 +153,7 @@ static struct shift_revision with(int healthy)
     return healthy < 0 ? WHOLE : (struct shift_revision){(uint32_t)healthy, (uint32_t)healthy};
 }
 
-START_TEST(each_stage_goes_where_it_should)
+TEST(each_stage_goes_where_it_should, .rows = ROWS(cases))
 {
     const char *why = cases[_i].why;
     struct shift_now now = {
@@ -189,9 +189,8 @@ START_TEST(each_stage_goes_where_it_should)
     ck_assert_msg(next.at.test == cases[_i].to.test, "%s: test %u", why, next.at.test);
     ck_assert_uint_eq(next.at.since_ms, now.now_ms);
 }
-END_TEST
 
-START_TEST(a_held_step_is_not_tried_before_its_time)
+TEST(a_held_step_is_not_tried_before_its_time)
 {
     struct shift_now now = {
         .now_ms = NOW,
@@ -212,7 +211,6 @@ START_TEST(a_held_step_is_not_tried_before_its_time)
     shift_decide(&now, &next);
     ck_assert(next.moves && next.at.back);
 }
-END_TEST
 
 /* ---- any world */
 
@@ -326,7 +324,7 @@ static void check_end(const struct shift_now *now, enum shift_end end)
 
 /* Whatever tasks, hooks and users do: traffic is never given to who cannot serve it, never taken
  * but for good, and there is an end. */
-START_TEST(it_ends_and_traffic_is_always_served)
+TEST(it_ends_and_traffic_is_always_served)
 {
     uint32_t ends[SHIFT_STOPPED + 1] = {0};
 
@@ -354,16 +352,4 @@ START_TEST(it_ends_and_traffic_is_always_served)
     ck_assert_uint_gt(ends[SHIFT_SUCCEEDED], 500);
     ck_assert_uint_gt(ends[SHIFT_WENT_BACK], 500);
     ck_assert_uint_gt(ends[SHIFT_STOPPED], 50);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("shift");
-
-    tcase_add_loop_test(tc, each_stage_goes_where_it_should, 0,
-                        (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, a_held_step_is_not_tried_before_its_time);
-    tcase_add_test(tc, it_ends_and_traffic_is_always_served);
-    return run_cases("shift", tc);
 }

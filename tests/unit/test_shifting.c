@@ -41,7 +41,7 @@ static struct world_service *begin(void)
     return service;
 }
 
-START_TEST(both_revisions_are_whole_until_it_has_baked)
+TEST(both_revisions_are_whole_until_it_has_baked)
 {
     struct world_service *service = begin();
     uint64_t baked_ms;
@@ -64,9 +64,8 @@ START_TEST(both_revisions_are_whole_until_it_has_baked)
     ck_assert_uint_eq(world_said(&world, "deployment completed"), 2);
     ck_assert(service->steady);
 }
-END_TEST
 
-START_TEST(going_back_costs_the_old_revision_nothing)
+TEST(going_back_costs_the_old_revision_nothing)
 {
     struct world_service *service = begin();
 
@@ -84,9 +83,8 @@ START_TEST(going_back_costs_the_old_revision_nothing)
     ck_assert_uint_eq(world_count(&world, service, 2, VIEW_TASK_STOPPED), TASKS);
     ck_assert_uint_eq(world.started, 2 * TASKS);
 }
-END_TEST
 
-START_TEST(traffic_waits_for_the_last_task)
+TEST(traffic_waits_for_the_last_task)
 {
     struct world_service *service = begin();
 
@@ -98,15 +96,5 @@ START_TEST(traffic_waits_for_the_last_task)
     ck_assert_int_eq(service->shift.at.stage, SHIFT_SCALE_UP);
     ck_assert_uint_eq(service->shift.at.test, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("shifting");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, both_revisions_are_whole_until_it_has_baked);
-    tcase_add_test(tc, going_back_costs_the_old_revision_nothing);
-    tcase_add_test(tc, traffic_waits_for_the_last_task);
-    return run_cases("shifting", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

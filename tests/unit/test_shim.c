@@ -17,7 +17,7 @@ static const struct {
     {"killed", "kill -KILL $$", 137},
 };
 
-START_TEST(how_an_essential_container_ended_is_recorded)
+TEST(how_an_essential_container_ended_is_recorded, .rows = ROWS(exits))
 {
     Supervise__State *state;
     const Command__TaskReport *report;
@@ -36,7 +36,6 @@ START_TEST(how_an_essential_container_ended_is_recorded)
     ck_assert_uint_ge(report->stopped_ms, report->started_ms);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
 /* ---- what cannot start */
 
@@ -52,7 +51,7 @@ static void check_failed_start(const char *text)
     supervise__state__free_unpacked(state, NULL);
 }
 
-START_TEST(why_it_ended_is_told_in_a_line)
+TEST(why_it_ended_is_told_in_a_line)
 {
     Supervise__State *state;
 
@@ -62,9 +61,8 @@ START_TEST(why_it_ended_is_told_in_a_line)
     ck_assert_uint_gt(state->report->started_ms, 0);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_program_that_does_not_exist_is_named)
+TEST(a_program_that_does_not_exist_is_named)
 {
     Supervise__Container *container = bench_container("main", "", true, 1000);
 
@@ -73,9 +71,8 @@ START_TEST(a_program_that_does_not_exist_is_named)
     bench_run(&container, 1);
     check_failed_start("CannotStartContainerError: exec /nope: No such file or directory");
 }
-END_TEST
 
-START_TEST(a_working_directory_that_does_not_exist_is_named)
+TEST(a_working_directory_that_does_not_exist_is_named)
 {
     Supervise__Container *container = bench_container("main", "exit 0", true, 1000);
 
@@ -85,9 +82,8 @@ START_TEST(a_working_directory_that_does_not_exist_is_named)
     check_failed_start("CannotStartContainerError: workingDirectory /no/such/dir: No such file or "
                        "directory");
 }
-END_TEST
 
-START_TEST(a_program_is_found_by_the_path_of_the_container)
+TEST(a_program_is_found_by_the_path_of_the_container)
 {
     Supervise__Container *container = bench_container("main", "exit 4", true, 1000);
     Supervise__State *state;
@@ -99,11 +95,10 @@ START_TEST(a_program_is_found_by_the_path_of_the_container)
     ck_assert_int_eq(state->report->containers[0]->exit_code, 4);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
 /* ---- stopping */
 
-START_TEST(a_stop_lets_the_container_finish)
+TEST(a_stop_lets_the_container_finish)
 {
     Supervise__State *state;
 
@@ -117,9 +112,8 @@ START_TEST(a_stop_lets_the_container_finish)
     ck_assert_uint_gt(state->report->stopping_ms, 0);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(who_does_not_finish_in_time_is_killed)
+TEST(who_does_not_finish_in_time_is_killed)
 {
     uint64_t asked_ms;
     Supervise__State *state;
@@ -133,9 +127,8 @@ START_TEST(who_does_not_finish_in_time_is_killed)
     ck_assert_uint_ge(clock_steady_ms() - asked_ms, 300);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_stop_before_the_supervisor_listens_is_not_lost)
+TEST(a_stop_before_the_supervisor_listens_is_not_lost)
 {
     Supervise__State *state;
 
@@ -145,9 +138,8 @@ START_TEST(a_stop_before_the_supervisor_listens_is_not_lost)
     ck_assert_int_eq(state->report->stop_code, STATE__STOP_CODE__STOP_NONE);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(descendants_in_sessions_of_their_own_are_killed_too)
+TEST(descendants_in_sessions_of_their_own_are_killed_too)
 {
     pid_t left;
 
@@ -159,11 +151,10 @@ START_TEST(descendants_in_sessions_of_their_own_are_killed_too)
     ck_assert_int_eq(kill(left, 0), -1);
     ck_assert_int_eq(errno, ESRCH);
 }
-END_TEST
 
 /* ---- more than one container */
 
-START_TEST(an_essential_container_takes_the_others_with_it)
+TEST(an_essential_container_takes_the_others_with_it)
 {
     Supervise__Container *containers[] = {
         bench_container("web", "sleep 60", true, 60000),
@@ -178,9 +169,8 @@ START_TEST(an_essential_container_takes_the_others_with_it)
     ck_assert_int_eq(state->report->containers[1]->exit_code, 7);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_container_that_is_not_essential_may_end_alone)
+TEST(a_container_that_is_not_essential_may_end_alone)
 {
     Supervise__Container *containers[] = {
         bench_container("side", "exit 7", false, 1000),
@@ -212,9 +202,8 @@ START_TEST(a_container_that_is_not_essential_may_end_alone)
     ck_assert_int_eq(state->report->containers[1]->exit_code, 0);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_container_waits_for_the_success_of_another)
+TEST(a_container_waits_for_the_success_of_another)
 {
     Supervise__Container *containers[] = {
         bench_container("init", "sleep 0.1; echo made >made", false, 1000),
@@ -232,9 +221,8 @@ START_TEST(a_container_waits_for_the_success_of_another)
     free(log);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_container_is_not_started_when_what_it_needs_failed)
+TEST(a_container_is_not_started_when_what_it_needs_failed)
 {
     Supervise__Container *containers[] = {
         bench_container("init", "exit 1", false, 1000),
@@ -250,11 +238,10 @@ START_TEST(a_container_is_not_started_when_what_it_needs_failed)
     ck_assert(!state->report->containers[1]->has_exit_code);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
 /* ---- the supervisor itself */
 
-START_TEST(output_goes_to_a_file_for_each_stream)
+TEST(output_goes_to_a_file_for_each_stream)
 {
     char *out, *err;
 
@@ -267,7 +254,6 @@ START_TEST(output_goes_to_a_file_for_each_stream)
     free(out);
     free(err);
 }
-END_TEST
 
 /* The lines of all files, from the oldest on. */
 static int count_lines(uint32_t files)
@@ -300,7 +286,7 @@ static const struct {
     {true, true, "124 /dev/tty\r\n"},
 };
 
-START_TEST(standard_files_are_what_was_asked_for)
+TEST(standard_files_are_what_was_asked_for, .rows = ROWS(inputs))
 {
     Supervise__Container *container = bench_container(
         "main",
@@ -318,9 +304,8 @@ START_TEST(standard_files_are_what_was_asked_for)
     ck_assert_str_eq(log, inputs[_i].said);
     free(log);
 }
-END_TEST
 
-START_TEST(no_line_is_lost_when_a_log_is_rotated)
+TEST(no_line_is_lost_when_a_log_is_rotated)
 {
     Supervise__Container *container = bench_container("main", "seq 20000", true, 1000);
 
@@ -332,9 +317,8 @@ START_TEST(no_line_is_lost_when_a_log_is_rotated)
     supervise__state__free_unpacked(bench_ended(), NULL);
     ck_assert_int_eq(count_lines(100), 20000);
 }
-END_TEST
 
-START_TEST(a_container_gets_what_its_spec_says_and_nothing_else)
+TEST(a_container_gets_what_its_spec_says_and_nothing_else)
 {
     char *log;
     char expected[160];
@@ -348,11 +332,10 @@ START_TEST(a_container_gets_what_its_spec_says_and_nothing_else)
     ck_assert_str_eq(log, expected); /* The fourth is ls's own, for the folder. */
     free(log);
 }
-END_TEST
 
 /* Sanitizers have memory of their own. */
 #ifndef __SANITIZE_ADDRESS__
-START_TEST(a_supervisor_at_rest_is_small)
+TEST(a_supervisor_at_rest_is_small)
 {
     uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
     unsigned long kib;
@@ -364,10 +347,9 @@ START_TEST(a_supervisor_at_rest_is_small)
         poll(NULL, 0, 50);
     }
 }
-END_TEST
 #endif
 
-START_TEST(a_second_supervisor_of_a_task_does_nothing)
+TEST(a_second_supervisor_of_a_task_does_nothing)
 {
     Supervise__State *state;
     int second;
@@ -383,9 +365,8 @@ START_TEST(a_second_supervisor_of_a_task_does_nothing)
     ck_assert_int_eq(task_dir_holder(bench.task), holder);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_run_on)
+TEST(a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_run_on, .rows = 2)
 {
     static const int signals[] = {SIGKILL, SIGSTOP};
     pid_t server, holder;
@@ -402,9 +383,8 @@ START_TEST(a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_ru
     ck_assert_int_eq(task_dir_holder(bench.task), holder);
     kill(server, SIGKILL);
 }
-END_TEST
 
-START_TEST(a_task_that_is_over_is_not_run_again)
+TEST(a_task_that_is_over_is_not_run_again)
 {
     char *log;
     int second;
@@ -418,9 +398,8 @@ START_TEST(a_task_that_is_over_is_not_run_again)
     ck_assert_str_eq(log, "once\n");
     free(log);
 }
-END_TEST
 
-START_TEST(a_killed_supervisor_takes_its_containers_with_it)
+TEST(a_killed_supervisor_takes_its_containers_with_it)
 {
     Supervise__State *state;
     pid_t container;
@@ -434,9 +413,8 @@ START_TEST(a_killed_supervisor_takes_its_containers_with_it)
     ck_assert_int_eq(task_dir_holder(bench.task), 0);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(a_mark_in_the_environment_finds_what_a_killed_supervisor_left)
+TEST(a_mark_in_the_environment_finds_what_a_killed_supervisor_left)
 {
     pid_t left;
 
@@ -450,9 +428,8 @@ START_TEST(a_mark_in_the_environment_finds_what_a_killed_supervisor_left)
     bench_await_gone(left);
     ck_assert_uint_eq(process_kill_marked("BENCH=no such task"), 0);
 }
-END_TEST
 
-START_TEST(a_shim_without_a_spec_says_so_and_fails)
+TEST(a_shim_without_a_spec_says_so_and_fails)
 {
     char path[256];
 
@@ -467,41 +444,5 @@ START_TEST(a_shim_without_a_spec_says_so_and_fails)
         free(log);
     }
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("shim");
-
-    tcase_add_checked_fixture(tc, bench_open, bench_close);
-    tcase_add_loop_test(tc, how_an_essential_container_ended_is_recorded, 0,
-                        sizeof exits / sizeof *exits);
-    tcase_add_test(tc, why_it_ended_is_told_in_a_line);
-    tcase_add_test(tc, a_program_that_does_not_exist_is_named);
-    tcase_add_test(tc, a_working_directory_that_does_not_exist_is_named);
-    tcase_add_test(tc, a_program_is_found_by_the_path_of_the_container);
-    tcase_add_test(tc, a_stop_lets_the_container_finish);
-    tcase_add_test(tc, who_does_not_finish_in_time_is_killed);
-    tcase_add_test(tc, a_stop_before_the_supervisor_listens_is_not_lost);
-    tcase_add_test(tc, descendants_in_sessions_of_their_own_are_killed_too);
-    tcase_add_test(tc, an_essential_container_takes_the_others_with_it);
-    tcase_add_test(tc, a_container_that_is_not_essential_may_end_alone);
-    tcase_add_test(tc, a_container_waits_for_the_success_of_another);
-    tcase_add_test(tc, a_container_is_not_started_when_what_it_needs_failed);
-    tcase_add_test(tc, output_goes_to_a_file_for_each_stream);
-    tcase_add_loop_test(tc, standard_files_are_what_was_asked_for, 0,
-                        sizeof inputs / sizeof inputs[0]);
-    tcase_add_test(tc, no_line_is_lost_when_a_log_is_rotated);
-    tcase_add_test(tc, a_container_gets_what_its_spec_says_and_nothing_else);
-#ifndef __SANITIZE_ADDRESS__
-    tcase_add_test(tc, a_supervisor_at_rest_is_small);
-#endif
-    tcase_add_test(tc, a_second_supervisor_of_a_task_does_nothing);
-    tcase_add_loop_test(
-        tc, a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_run_on, 0, 2);
-    tcase_add_test(tc, a_task_that_is_over_is_not_run_again);
-    tcase_add_test(tc, a_killed_supervisor_takes_its_containers_with_it);
-    tcase_add_test(tc, a_mark_in_the_environment_finds_what_a_killed_supervisor_left);
-    tcase_add_test(tc, a_shim_without_a_spec_says_so_and_fails);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = bench_open, .tear_down = bench_close);

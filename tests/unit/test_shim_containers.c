@@ -71,7 +71,7 @@ static void run(Supervise__Spec *spec)
     bench.shim = bench_start();
 }
 
-START_TEST(one_is_started_again_with_what_it_has_written)
+TEST(one_is_started_again_with_what_it_has_written)
 {
     Supervise__Spec *spec =
         spec_source("{'name':'main','image':'x','memory':32,'command':['sh','-c',"
@@ -94,9 +94,8 @@ START_TEST(one_is_started_again_with_what_it_has_written)
     ck_assert_str_eq(log, "run\nrun\nrun\n");
     free(log);
 }
-END_TEST
 
-START_TEST(one_waits_until_another_is_healthy)
+TEST(one_waits_until_another_is_healthy)
 {
     Supervise__State *state;
 
@@ -111,7 +110,6 @@ START_TEST(one_waits_until_another_is_healthy)
     ck_assert_int_eq(state->report->containers[0]->health, STATE__HEALTH_STATE__HEALTH_HEALTHY);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
 static size_t lines_of(const char *name)
 {
@@ -166,7 +164,7 @@ static State__HealthState await_health(State__HealthState wanted)
 
 /* By each runtime of this machine. The shell that waits reaps what was killed, so that no zombie
  * stays with the container's first process. */
-START_TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
+TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS)
 {
     const char *installed[OCI_PROGRAMS];
     Supervise__Spec *spec;
@@ -192,10 +190,9 @@ START_TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
     supervise__state__free_unpacked(bench_ended(), NULL);
     ck_assert_uint_eq(hanging(), 0);
 }
-END_TEST
 
 /* tail keeps what has no end of line. */
-START_TEST(a_child_that_is_killed_for_its_memory_is_told)
+TEST(a_child_that_is_killed_for_its_memory_is_told)
 {
     scope(text_free) char *reason = mem_string("");
 
@@ -214,9 +211,8 @@ START_TEST(a_child_that_is_killed_for_its_memory_is_told)
                      "OutOfMemoryError: A process of the container was killed due to memory "
                      "usage");
 }
-END_TEST
 
-START_TEST(what_a_runtime_says_at_each_health_check_does_not_add_up)
+TEST(what_a_runtime_says_at_each_health_check_does_not_add_up)
 {
     run(spec_source("{'name':'main','image':'x','memory':32,'command':['sleep','60'],"
                     "'healthCheck':{'command':['CMD','/nope'],'interval':5}}"));
@@ -225,20 +221,14 @@ START_TEST(what_a_runtime_says_at_each_health_check_does_not_add_up)
     ck_assert_uint_ge(lines_of("main.health.log"), 3);
     ck_assert_uint_le(lines_of("containers/main/log"), 1);
 }
-END_TEST
 
-int main(void)
+static const char *why_skipped(void)
 {
     const char *installed[OCI_PROGRAMS];
-    TCase *tc = tcase_create("shim_containers");
 
     if (geteuid() != 0 || oci_find(installed) == 0 || access("/usr/bin/sh", X_OK) < 0)
-        return 77;
-    tcase_add_checked_fixture(tc, bench_open, clear_and_close);
-    tcase_add_test(tc, one_is_started_again_with_what_it_has_written);
-    tcase_add_test(tc, one_waits_until_another_is_healthy);
-    tcase_add_loop_test(tc, a_check_that_hangs_is_killed_with_all_that_it_started, 0, OCI_PROGRAMS);
-    tcase_add_test(tc, a_child_that_is_killed_for_its_memory_is_told);
-    tcase_add_test(tc, what_a_runtime_says_at_each_health_check_does_not_add_up);
-    return run_cases("worker", tc);
+        return "containers need root and an OCI runtime";
+    return NULL;
 }
+
+SUITE(.set_up = bench_open, .tear_down = clear_and_close, .skip = why_skipped);

@@ -41,7 +41,7 @@ static void await_health(State__HealthState health)
     } while (now != health);
 }
 
-START_TEST(a_task_runs_on_and_its_news_come_later)
+TEST(a_task_runs_on_and_its_news_come_later)
 {
     Supervise__Container *container =
         bench_checked("main",
@@ -75,7 +75,6 @@ START_TEST(a_task_runs_on_and_its_news_come_later)
     ck_assert_ptr_nonnull(log);
     free(log);
 }
-END_TEST
 
 /* When a file was last made or removed in the task's directory, as a draft of its state is. */
 static int64_t changed_ns(void)
@@ -101,7 +100,7 @@ static void ck_assert_ended_with(uint32_t exit_code)
     supervise__state__free_unpacked(state, NULL);
 }
 
-START_TEST(how_it_ended_is_told_on_a_full_disk)
+TEST(how_it_ended_is_told_on_a_full_disk)
 {
     bench_run_one("until test -d end; do sleep 0.01; done; exit 7", 1000);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
@@ -109,10 +108,9 @@ START_TEST(how_it_ended_is_told_on_a_full_disk)
     end_it();
     ck_assert_ended_with(7);
 }
-END_TEST
 
 /* As with a task that an earlier program has begun. */
-START_TEST(without_space_kept_for_it_that_is_told_later)
+TEST(without_space_kept_for_it_that_is_told_later)
 {
     uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
     scope(text_free) char *kept = mem_format("%s/.state.reserve", bench.task);
@@ -131,17 +129,5 @@ START_TEST(without_space_kept_for_it_that_is_told_later)
     make_space();
     ck_assert_ended_with(7);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("shim_full");
-
-    if (geteuid() != 0)
-        return 77; /* Mounting takes root. */
-    tcase_add_checked_fixture(tc, set_up, bench_close);
-    tcase_add_test(tc, a_task_runs_on_and_its_news_come_later);
-    tcase_add_test(tc, how_it_ended_is_told_on_a_full_disk);
-    tcase_add_test(tc, without_space_kept_for_it_that_is_told_later);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = bench_close, .skip = unit_needs_root);

@@ -23,7 +23,7 @@ static void await_health(State__HealthState health, const char *container)
     }
 }
 
-START_TEST(a_check_runs_where_the_container_does)
+TEST(a_check_runs_where_the_container_does)
 {
     Supervise__Container *container = bench_checked("main", "pwd; test -n \"$BENCH\"", true);
     char *said;
@@ -34,9 +34,8 @@ START_TEST(a_check_runs_where_the_container_does)
     ck_assert_ptr_nonnull(strstr(said, "/work\n"));
     free(said);
 }
-END_TEST
 
-START_TEST(health_is_lost_and_found_again)
+TEST(health_is_lost_and_found_again)
 {
     Supervise__Container *containers[] = {
         bench_checked("web", "test ! -e sick", true),
@@ -55,9 +54,8 @@ START_TEST(health_is_lost_and_found_again)
     ck_assert_int_eq(remove(buffer_text(&path)), 0);
     await_health(STATE__HEALTH_STATE__HEALTH_HEALTHY, "web");
 }
-END_TEST
 
-START_TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
+TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
 {
     Supervise__Container *container = /* The child leads a session, and has lost its parent. */
         bench_checked("main", "(setsid sleep 60 & echo $! >child); sleep 60", true);
@@ -69,9 +67,8 @@ START_TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
     await_health(STATE__HEALTH_STATE__HEALTH_UNHEALTHY, "main");
     bench_await_gone(child);
 }
-END_TEST
 
-START_TEST(nothing_is_left_of_a_check_that_succeeds)
+TEST(nothing_is_left_of_a_check_that_succeeds)
 {
     Supervise__Container *container =
         bench_checked("main", "[ -e child ] || { setsid sleep 60 & echo $! >child; }", true);
@@ -80,9 +77,8 @@ START_TEST(nothing_is_left_of_a_check_that_succeeds)
     bench_await_gone(bench_pid("work/child"));
     await_health(STATE__HEALTH_STATE__HEALTH_HEALTHY, "main");
 }
-END_TEST
 
-START_TEST(a_check_that_cannot_run_says_why)
+TEST(a_check_that_cannot_run_says_why)
 {
     Supervise__Container *container = bench_checked("main", "", true);
     char *said;
@@ -96,17 +92,5 @@ START_TEST(a_check_that_cannot_run_says_why)
                      said);
     free(said);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("shim_health");
-
-    tcase_add_checked_fixture(tc, bench_open, bench_close);
-    tcase_add_test(tc, a_check_runs_where_the_container_does);
-    tcase_add_test(tc, health_is_lost_and_found_again);
-    tcase_add_test(tc, a_check_that_hangs_is_killed_with_all_that_it_started);
-    tcase_add_test(tc, nothing_is_left_of_a_check_that_succeeds);
-    tcase_add_test(tc, a_check_that_cannot_run_says_why);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = bench_open, .tear_down = bench_close);

@@ -4,7 +4,7 @@
 
 /* ---- dependsOn */
 
-START_TEST(a_container_waits_for_the_health_of_another)
+TEST(a_container_waits_for_the_health_of_another)
 {
     Supervise__Container *containers[] = {
         bench_checked("db", "test -e up", true),
@@ -20,9 +20,8 @@ START_TEST(a_container_waits_for_the_health_of_another)
     ck_assert_int_eq(state->report->containers[1]->exit_code, 4);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(what_a_container_waits_for_can_be_seen)
+TEST(what_a_container_waits_for_can_be_seen)
 {
     Supervise__Container *containers[] = {
         bench_checked("db", "exit 1", true),
@@ -49,9 +48,8 @@ START_TEST(what_a_container_waits_for_can_be_seen)
     ck_assert_int_eq(state->report->health, STATE__HEALTH_STATE__HEALTH_UNKNOWN);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(it_gives_up_when_the_other_has_had_its_start_timeout)
+TEST(it_gives_up_when_the_other_has_had_its_start_timeout)
 {
     Supervise__Container *containers[] = {
         bench_checked("db", "exit 1", true),
@@ -67,9 +65,8 @@ START_TEST(it_gives_up_when_the_other_has_had_its_start_timeout)
                                             "did not reach HEALTHY within its startTimeout");
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(what_others_need_is_stopped_after_them)
+TEST(what_others_need_is_stopped_after_them)
 {
     Supervise__Container *containers[] = {
         bench_container("db", "trap 'echo db >>order; exit' TERM; while :; do sleep 0.01; done",
@@ -90,9 +87,8 @@ START_TEST(what_others_need_is_stopped_after_them)
     ck_assert_str_eq(order, "web\ndb\n");
     free(order);
 }
-END_TEST
 
-START_TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
+TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
 {
     char *said;
 
@@ -107,7 +103,6 @@ START_TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
     ck_assert_str_eq(said, "ready\nchild\nparent\n");
     free(said);
 }
-END_TEST
 
 /* ---- restartPolicy */
 
@@ -125,7 +120,7 @@ static Supervise__Container *restarted(const char *script, uint32_t attempt_peri
     return container;
 }
 
-START_TEST(a_container_is_started_again_until_an_exit_code_is_to_be_ignored)
+TEST(a_container_is_started_again_until_an_exit_code_is_to_be_ignored)
 {
     Supervise__Container *container =
         restarted("echo run; echo x >>runs; [ $(wc -l <runs) -lt 3 ] || exit 7", 0);
@@ -141,9 +136,8 @@ START_TEST(a_container_is_started_again_until_an_exit_code_is_to_be_ignored)
     ck_assert_str_eq(log, "run\nrun\nrun\n");
     free(log);
 }
-END_TEST
 
-START_TEST(one_that_ran_too_short_a_time_is_not)
+TEST(one_that_ran_too_short_a_time_is_not)
 {
     Supervise__Container *container = restarted("exit 1", 60000);
     Supervise__State *state;
@@ -154,9 +148,8 @@ START_TEST(one_that_ran_too_short_a_time_is_not)
     ck_assert_int_eq(state->report->containers[0]->exit_code, 1);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-START_TEST(nor_is_one_that_was_to_stop)
+TEST(nor_is_one_that_was_to_stop)
 {
     Supervise__Container *container =
         restarted("trap 'exit 1' TERM; echo ready; while :; do sleep 0.01; done", 0);
@@ -169,20 +162,5 @@ START_TEST(nor_is_one_that_was_to_stop)
     ck_assert_uint_eq(state->report->containers[0]->restart_count, 0);
     supervise__state__free_unpacked(state, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("shim_order");
-
-    tcase_add_checked_fixture(tc, bench_open, bench_close);
-    tcase_add_test(tc, a_container_waits_for_the_health_of_another);
-    tcase_add_test(tc, what_a_container_waits_for_can_be_seen);
-    tcase_add_test(tc, it_gives_up_when_the_other_has_had_its_start_timeout);
-    tcase_add_test(tc, what_others_need_is_stopped_after_them);
-    tcase_add_test(tc, a_container_that_handles_the_signal_may_let_its_children_finish);
-    tcase_add_test(tc, a_container_is_started_again_until_an_exit_code_is_to_be_ignored);
-    tcase_add_test(tc, one_that_ran_too_short_a_time_is_not);
-    tcase_add_test(tc, nor_is_one_that_was_to_stop);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = bench_open, .tear_down = bench_close);

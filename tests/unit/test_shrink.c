@@ -84,7 +84,7 @@ static const char *stops(const struct plan *plan)
     return text;
 }
 
-START_TEST(those_go_whose_going_leaves_balance)
+TEST(those_go_whose_going_leaves_balance, .rows = ROWS(cases))
 {
     scope(view_free) struct view *view = view_new();
     scope(plan_fini) struct plan plan = {0};
@@ -96,7 +96,6 @@ START_TEST(those_go_whose_going_leaves_balance)
     ck_assert_msg(strcmp(stops(&plan), cases[_i].stops) == 0, "%s: %s", cases[_i].why,
                   stops(&plan));
 }
-END_TEST
 
 /* ---- by strategies; workers 1 to 4 have less and less left, 1 and 3 are in rack r */
 
@@ -164,7 +163,7 @@ static void put_one_revision(struct view *view, const struct view_strategy *stra
                                                   .deployment_count = 1});
 }
 
-START_TEST(strategies_are_followed_backwards)
+TEST(strategies_are_followed_backwards, .rows = ROWS(by_strategy))
 {
     scope(view_free) struct view *view = view_new();
     scope(plan_fini) struct plan plan = {0};
@@ -177,9 +176,8 @@ START_TEST(strategies_are_followed_backwards)
     ck_assert_msg(strcmp(stops(&plan), by_strategy[_i].stops) == 0, "%s: %s", by_strategy[_i].why,
                   stops(&plan));
 }
-END_TEST
 
-START_TEST(who_is_protected_stays_until_that_ends)
+TEST(who_is_protected_stays_until_that_ends)
 {
     scope(view_free) struct view *view = view_new();
     scope(plan_fini) struct plan now = {0}, later = {0};
@@ -205,17 +203,4 @@ START_TEST(who_is_protected_stays_until_that_ends)
     ck_assert_uint_eq(now.next_wakeup_ms, 5000);
     schedule(view, 5000, 4096, &later);
     ck_assert_str_eq(stops(&later), "3");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("shrink");
-
-    tcase_add_loop_test(tc, those_go_whose_going_leaves_balance, 0,
-                        (int)(sizeof cases / sizeof *cases));
-    tcase_add_loop_test(tc, strategies_are_followed_backwards, 0,
-                        (int)(sizeof by_strategy / sizeof *by_strategy));
-    tcase_add_test(tc, who_is_protected_stays_until_that_ends);
-    return run_cases("shrink", tc);
 }

@@ -51,7 +51,7 @@ static uint64_t lost_at(uint64_t most_ms)
     return 0;
 }
 
-START_TEST(a_silent_worker_is_lost_when_the_patience_is_over)
+TEST(a_silent_worker_is_lost_when_the_patience_is_over)
 {
     uint64_t began_ms, at_ms;
 
@@ -62,9 +62,8 @@ START_TEST(a_silent_worker_is_lost_when_the_patience_is_over)
     ck_assert_uint_ge(at_ms, began_ms + 60000);
     ck_assert_uint_le(at_ms, began_ms + 60000 + SILENT_LOOK_MS + 100);
 }
-END_TEST
 
-START_TEST(never_is_never_but_for_what_was_told_to_stop)
+TEST(never_is_never_but_for_what_was_told_to_stop)
 {
     add_patient(SERVICE_TAG_NEVER);
     fall_silent(1);
@@ -74,9 +73,8 @@ START_TEST(never_is_never_but_for_what_was_told_to_stop)
             world_set_phase(&world, &world.tasks[i], VIEW_TASK_STOPPING);
     ck_assert_uint_ne(lost_at(10000), 0);
 }
-END_TEST
 
-START_TEST(a_new_leader_gives_it_time_to_return)
+TEST(a_new_leader_gives_it_time_to_return)
 {
     uint64_t began_ms;
 
@@ -87,7 +85,6 @@ START_TEST(a_new_leader_gives_it_time_to_return)
     began_ms = world.now_ms;
     ck_assert_uint_ge(lost_at(20000), began_ms + SILENT_GRACE_MS);
 }
-END_TEST
 
 /* Six tasks, seqs 1 to 6; four go. */
 static const struct {
@@ -95,7 +92,7 @@ static const struct {
     size_t left[2];
 } wishes[] = {{STOP_FIRST_OLDEST, {5, 6}}, {STOP_FIRST_NEWEST, {1, 2}}};
 
-START_TEST(a_service_says_who_goes_first)
+TEST(a_service_says_who_goes_first, .rows = ROWS(wishes))
 {
     struct world_service *service = world_add_service(&world, 6, 10, 10);
 
@@ -107,9 +104,8 @@ START_TEST(a_service_says_who_goes_first)
     for (size_t i = 0; i < 2; i++)
         ck_assert_int_eq(world.tasks[wishes[_i].left[i] - 1].phase, VIEW_TASK_RUNNING);
 }
-END_TEST
 
-START_TEST(the_fullest_worker_gives_first)
+TEST(the_fullest_worker_gives_first)
 {
     struct world_service *service = world_add_service(&world, 6, 10, 10);
 
@@ -126,17 +122,5 @@ START_TEST(the_fullest_worker_gives_first)
     world_settle(&world);
     ck_assert_uint_eq(world_on_worker(&world, service, 1), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("tags");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_silent_worker_is_lost_when_the_patience_is_over);
-    tcase_add_test(tc, never_is_never_but_for_what_was_told_to_stop);
-    tcase_add_test(tc, a_new_leader_gives_it_time_to_return);
-    tcase_add_loop_test(tc, a_service_says_who_goes_first, 0, sizeof wishes / sizeof *wishes);
-    tcase_add_test(tc, the_fullest_worker_gives_first);
-    return run_cases("silent", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -38,7 +38,7 @@ static void run(uint64_t until_us)
         ;
 }
 
-START_TEST(events_happen_by_time_and_then_as_they_were_set)
+TEST(events_happen_by_time_and_then_as_they_were_set)
 {
     struct noted a = {{.due = note}, 'a'}, b = {{.due = note}, 'b'}, c = {{.due = note}, 'c'};
 
@@ -51,9 +51,8 @@ START_TEST(events_happen_by_time_and_then_as_they_were_set)
     run(20);
     ck_assert_str_eq(happened, "bac");
 }
-END_TEST
 
-START_TEST(an_event_that_is_set_anew_happens_once_and_then)
+TEST(an_event_that_is_set_anew_happens_once_and_then)
 {
     struct noted a = {{.due = note}, 'a'}, b = {{.due = note}, 'b'};
 
@@ -65,9 +64,8 @@ START_TEST(an_event_that_is_set_anew_happens_once_and_then)
     ck_assert_str_eq(happened, "ba");
     ck_assert(!sim_is_set(&a.event));
 }
-END_TEST
 
-START_TEST(an_event_that_was_unset_does_not_happen)
+TEST(an_event_that_was_unset_does_not_happen)
 {
     struct noted events[9] = {0};
 
@@ -80,9 +78,8 @@ START_TEST(an_event_that_was_unset_does_not_happen)
     run(100);
     ck_assert_str_eq(happened, "igeca");
 }
-END_TEST
 
-START_TEST(a_stream_is_its_own_and_comes_again)
+TEST(a_stream_is_its_own_and_comes_again)
 {
     struct rng one, again, other, neighbour;
 
@@ -98,9 +95,8 @@ START_TEST(a_stream_is_its_own_and_comes_again)
         ck_assert_uint_ne(value, rng_next(&neighbour));
     }
 }
-END_TEST
 
-START_TEST(what_is_drawn_around_a_mean_has_it)
+TEST(what_is_drawn_around_a_mean_has_it)
 {
     struct rng rng;
     uint64_t sum = 0;
@@ -115,9 +111,8 @@ START_TEST(what_is_drawn_around_a_mean_has_it)
     ck_assert_uint_gt(sum, 100000ull * 900);
     ck_assert_uint_lt(sum, 100000ull * 1200);
 }
-END_TEST
 
-START_TEST(a_clock_says_what_it_was_asked_for_and_not_much_more)
+TEST(a_clock_says_what_it_was_asked_for_and_not_much_more)
 {
     static const int64_t drifts[] = {0, 1, 999, 20000, -1, -20000};
 
@@ -134,9 +129,8 @@ START_TEST(a_clock_says_what_it_was_asked_for_and_not_much_more)
         }
     }
 }
-END_TEST
 
-START_TEST(a_machine_that_starts_has_a_new_steady_clock_and_its_wall_clock)
+TEST(a_machine_that_starts_has_a_new_steady_clock_and_its_wall_clock)
 {
     struct sim_clock clock = {.drift_ppm = 100, .steady_us = 5000000, .wall_us = 1000000000};
     uint64_t wall_ms = sim_clock_wall_ms(&clock, 60 * SIM_S);
@@ -145,19 +139,5 @@ START_TEST(a_machine_that_starts_has_a_new_steady_clock_and_its_wall_clock)
     ck_assert_uint_eq(sim_clock_steady_ms(&clock, 60 * SIM_S), 1000);
     ck_assert_uint_eq(sim_clock_wall_ms(&clock, 60 * SIM_S), wall_ms);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("sim");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, events_happen_by_time_and_then_as_they_were_set);
-    tcase_add_test(tc, an_event_that_is_set_anew_happens_once_and_then);
-    tcase_add_test(tc, an_event_that_was_unset_does_not_happen);
-    tcase_add_test(tc, a_stream_is_its_own_and_comes_again);
-    tcase_add_test(tc, what_is_drawn_around_a_mean_has_it);
-    tcase_add_test(tc, a_clock_says_what_it_was_asked_for_and_not_much_more);
-    tcase_add_test(tc, a_machine_that_starts_has_a_new_steady_clock_and_its_wall_clock);
-    return run_cases("sim", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

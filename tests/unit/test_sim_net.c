@@ -103,7 +103,7 @@ static void say(struct side *side, const char *letters, enum net_care care)
         pipe_send(side->pipe, &(struct parcel){.kind = (uint8_t)*letters, .care = care});
 }
 
-START_TEST(what_is_sent_arrives_in_order_whatever_the_jitter)
+TEST(what_is_sent_arrives_in_order_whatever_the_jitter)
 {
     net_quality(net)->jitter_us = 50 * SIM_MS;
     net_quality(net)->resent_ppm = 300000;
@@ -115,9 +115,8 @@ START_TEST(what_is_sent_arrives_in_order_whatever_the_jitter)
     run(10 * SIM_S);
     ck_assert_str_eq(here.received, "xyz");
 }
-END_TEST
 
-START_TEST(a_packet_takes_as_long_as_zones_are_apart)
+TEST(a_packet_takes_as_long_as_zones_are_apart)
 {
     uint64_t sent_us;
 
@@ -130,9 +129,8 @@ START_TEST(a_packet_takes_as_long_as_zones_are_apart)
     ck_assert_str_eq(there.received, "a");
     ck_assert_uint_eq(sim.now_us, sent_us + 1000);
 }
-END_TEST
 
-START_TEST(who_dials_where_nobody_listens_is_refused)
+TEST(who_dials_where_nobody_listens_is_refused)
 {
     net_stop(net, THERE, true);
     dial();
@@ -140,9 +138,8 @@ START_TEST(who_dials_where_nobody_listens_is_refused)
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_REFUSED);
 }
-END_TEST
 
-START_TEST(who_dials_a_machine_without_power_waits_in_vain)
+TEST(who_dials_a_machine_without_power_waits_in_vain)
 {
     net_stop(net, THERE, false);
     dial();
@@ -152,9 +149,8 @@ START_TEST(who_dials_a_machine_without_power_waits_in_vain)
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_SILENT);
 }
-END_TEST
 
-START_TEST(what_is_sent_over_a_cut_arrives_when_it_is_healed)
+TEST(what_is_sent_over_a_cut_arrives_when_it_is_healed)
 {
     size_t cut;
 
@@ -173,9 +169,8 @@ START_TEST(what_is_sent_over_a_cut_arrives_when_it_is_healed)
     ck_assert_str_eq(there.received, "abc");
     ck_assert(!here.ended && !there.ended);
 }
-END_TEST
 
-START_TEST(a_cut_that_lasts_ends_the_connection_for_who_speaks)
+TEST(a_cut_that_lasts_ends_the_connection_for_who_speaks)
 {
     dial_well();
     net_cut(net, &all_here, &all_there);
@@ -191,9 +186,8 @@ START_TEST(a_cut_that_lasts_ends_the_connection_for_who_speaks)
     ck_assert_int_eq(there.reason, NET_REFUSED);
     ck_assert_str_eq(there.received, ""); /* What was given up does not come later. */
 }
-END_TEST
 
-START_TEST(a_process_that_ends_is_heard_of_behind_what_it_said)
+TEST(a_process_that_ends_is_heard_of_behind_what_it_said)
 {
     dial_well();
     say(&there, "xy", NET_SURE);
@@ -203,9 +197,8 @@ START_TEST(a_process_that_ends_is_heard_of_behind_what_it_said)
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_CLOSED);
 }
-END_TEST
 
-START_TEST(a_machine_that_loses_its_power_is_silent)
+TEST(a_machine_that_loses_its_power_is_silent)
 {
     dial_well();
     net_stop(net, THERE, false);
@@ -215,9 +208,8 @@ START_TEST(a_machine_that_loses_its_power_is_silent)
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_SILENT);
 }
-END_TEST
 
-START_TEST(a_machine_that_is_back_knows_no_old_connection)
+TEST(a_machine_that_is_back_knows_no_old_connection)
 {
     dial_well();
     net_stop(net, THERE, false);
@@ -229,9 +221,8 @@ START_TEST(a_machine_that_is_back_knows_no_old_connection)
     ck_assert_int_eq(here.reason, NET_REFUSED);
     ck_assert_str_eq(there.received, "");
 }
-END_TEST
 
-START_TEST(a_machine_that_is_back_hears_though_nobody_listens)
+TEST(a_machine_that_is_back_hears_though_nobody_listens)
 {
     net_stop(net, THERE, false);
     dial();
@@ -240,9 +231,8 @@ START_TEST(a_machine_that_is_back_hears_though_nobody_listens)
     ck_assert(here.ended);
     ck_assert_int_eq(here.reason, NET_REFUSED);
 }
-END_TEST
 
-START_TEST(who_hangs_up_is_heard_of_behind_what_he_said)
+TEST(who_hangs_up_is_heard_of_behind_what_he_said)
 {
     dial_well();
     say(&here, "ab", NET_SURE);
@@ -252,18 +242,16 @@ START_TEST(who_hangs_up_is_heard_of_behind_what_he_said)
     ck_assert(there.ended);
     ck_assert_int_eq(there.reason, NET_CLOSED);
 }
-END_TEST
 
-START_TEST(a_broken_connection_is_told_to_both)
+TEST(a_broken_connection_is_told_to_both)
 {
     dial_well();
     net_break(net, HERE, THERE);
     run(SIM_S);
     ck_assert(here.ended && there.ended);
 }
-END_TEST
 
-START_TEST(only_loose_packets_are_lost_and_only_repeated_ones_doubled)
+TEST(only_loose_packets_are_lost_and_only_repeated_ones_doubled)
 {
     net_quality(net)->lost_ppm = 1000000;
     dial_well();
@@ -280,9 +268,8 @@ START_TEST(only_loose_packets_are_lost_and_only_repeated_ones_doubled)
     run(SIM_S);
     ck_assert_str_eq(there.received, "abeff");
 }
-END_TEST
 
-START_TEST(a_packet_may_be_overtaken)
+TEST(a_packet_may_be_overtaken)
 {
     net_quality(net)->overtaken_ppm = 1000000;
     net_quality(net)->overtaken_us = 100 * SIM_MS;
@@ -292,26 +279,5 @@ START_TEST(a_packet_may_be_overtaken)
     run(10 * SIM_S);
     ck_assert_str_eq(there.received, "ba");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("net");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_sent_arrives_in_order_whatever_the_jitter);
-    tcase_add_test(tc, a_packet_takes_as_long_as_zones_are_apart);
-    tcase_add_test(tc, who_dials_where_nobody_listens_is_refused);
-    tcase_add_test(tc, who_dials_a_machine_without_power_waits_in_vain);
-    tcase_add_test(tc, what_is_sent_over_a_cut_arrives_when_it_is_healed);
-    tcase_add_test(tc, a_cut_that_lasts_ends_the_connection_for_who_speaks);
-    tcase_add_test(tc, a_process_that_ends_is_heard_of_behind_what_it_said);
-    tcase_add_test(tc, a_machine_that_loses_its_power_is_silent);
-    tcase_add_test(tc, a_machine_that_is_back_knows_no_old_connection);
-    tcase_add_test(tc, a_machine_that_is_back_hears_though_nobody_listens);
-    tcase_add_test(tc, who_hangs_up_is_heard_of_behind_what_he_said);
-    tcase_add_test(tc, a_broken_connection_is_told_to_both);
-    tcase_add_test(tc, only_loose_packets_are_lost_and_only_repeated_ones_doubled);
-    tcase_add_test(tc, a_packet_may_be_overtaken);
-    return run_cases("sim_net", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

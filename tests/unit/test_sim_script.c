@@ -38,7 +38,7 @@ static size_t count(const char *text)
     return found;
 }
 
-START_TEST(what_makes_no_sense_is_named_with_its_line)
+TEST(what_makes_no_sense_is_named_with_its_line)
 {
     fails("# A comment.\nrun until leader; fly m1\n", "line 2: there is no such word: fly");
     fails("kill m9", "line 1: there is no manager m9");
@@ -50,25 +50,22 @@ START_TEST(what_makes_no_sense_is_named_with_its_line)
     fails("managers 2 in a x", "line 1: zones are a to d");
     fails("run until workers 3; stop-task t1", "line 1: t1: no such task was shown");
 }
-END_TEST
 
-START_TEST(what_is_expected_must_be_so)
+TEST(what_is_expected_must_be_so)
 {
     ck_assert(play("run until leader; expect not workers 7"));
     fails("run until workers 3\nexpect workers 2", "line 2: it is not so: expect workers 2");
 }
-END_TEST
 
-START_TEST(what_is_waited_for_must_come_in_time)
+TEST(what_is_waited_for_must_come_in_time)
 {
     fails("run until workers 4 within 3s",
           "line 1: it did not come: run until workers 4 within 3s");
     fails("run until workers 3\nkill managers\nrun until leader within 5s",
           "line 3: it did not come: run until leader within 5s");
 }
-END_TEST
 
-START_TEST(the_same_script_gives_the_same_lines)
+TEST(the_same_script_gives_the_same_lines)
 {
     static const char script[] = "show m1 m2 m3 w1 w2 w3\nrun until workers 3\n"
                                  "service web count 3\nrun until web running 3\nkill leader\n"
@@ -82,9 +79,8 @@ START_TEST(the_same_script_gives_the_same_lines)
     ck_assert_uint_gt(count("\n"), 20);
     buffer_fini(&first);
 }
-END_TEST
 
-START_TEST(another_seed_is_another_run)
+TEST(another_seed_is_another_run)
 {
     struct buffer first = {0};
 
@@ -94,9 +90,8 @@ START_TEST(another_seed_is_another_run)
     ck_assert_str_ne(buffer_text(&first), buffer_text(&lines));
     buffer_fini(&first);
 }
-END_TEST
 
-START_TEST(ids_have_names_and_nothing_is_left_of_them)
+TEST(ids_have_names_and_nothing_is_left_of_them)
 {
     ck_assert(play("run until workers 3; service web count 2; show PlaceTasks runs worker leads\n"
                    "scale web 3; run until web running 3; kill w1; start w1; run 1s"));
@@ -107,37 +102,20 @@ START_TEST(ids_have_names_and_nothing_is_left_of_them)
     for (const char *at = buffer_text(&lines); *at; at++)
         ck_assert_uint_lt(strspn(at, "0123456789abcdef"), 17);
 }
-END_TEST
 
-START_TEST(what_all_apply_is_one_line_and_what_is_hidden_is_none)
+TEST(what_all_apply_is_one_line_and_what_is_hidden_is_none)
 {
     ck_assert(play("run until workers 3; show UpdateService; register f; service web count 1\n"
                    "scale web 2; run 2s; hide; scale web 3; run 2s"));
     ck_assert_uint_eq(count("UpdateService"), 1);
 }
-END_TEST
 
-START_TEST(a_call_that_is_begun_is_answered_when_it_is)
+TEST(a_call_that_is_begun_is_answered_when_it_is)
 {
     ck_assert(play("run until workers 3; service web count 1; kill managers; start managers\n"
                    "begin scale web 2\nexpect not answer; run until answer; run until leader"));
     ck_assert_uint_eq(count("c1 scale web 2: begun\n"), 1);
     ck_assert_uint_eq(count("c1 scale web 2: "), 2);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("sim_script");
-
-    tcase_add_checked_fixture(tc, NULL, tear_down);
-    tcase_add_test(tc, what_makes_no_sense_is_named_with_its_line);
-    tcase_add_test(tc, what_is_expected_must_be_so);
-    tcase_add_test(tc, what_is_waited_for_must_come_in_time);
-    tcase_add_test(tc, the_same_script_gives_the_same_lines);
-    tcase_add_test(tc, another_seed_is_another_run);
-    tcase_add_test(tc, ids_have_names_and_nothing_is_left_of_them);
-    tcase_add_test(tc, what_all_apply_is_one_line_and_what_is_hidden_is_none);
-    tcase_add_test(tc, a_call_that_is_begun_is_answered_when_it_is);
-    return run_cases("sim", tc);
-}
+SUITE(.tear_down = tear_down);

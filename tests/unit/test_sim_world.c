@@ -32,7 +32,7 @@ static uint64_t live(const struct sim_plan *of)
     return hash;
 }
 
-START_TEST(the_same_seed_gives_the_same_bytes)
+TEST(the_same_seed_gives_the_same_bytes)
 {
     uint64_t first;
 
@@ -42,9 +42,8 @@ START_TEST(the_same_seed_gives_the_same_bytes)
     swarm_draw(4, &small, &plan);
     ck_assert_uint_ne(live(&plan), first);
 }
-END_TEST
 
-START_TEST(a_fault_that_is_left_out_leaves_the_others_as_they_are)
+TEST(a_fault_that_is_left_out_leaves_the_others_as_they_are)
 {
     static struct sim_plan less_of;
     struct swarm_less less = {.chosen = true, .calm = CALM_PACKETS};
@@ -63,9 +62,8 @@ START_TEST(a_fault_that_is_left_out_leaves_the_others_as_they_are)
     ck_assert_uint_eq(less_of.net.lost_ppm, 0);
     ck_assert_uint_eq(less_of.net.resent_ppm, plan.net.resent_ppm);
 }
-END_TEST
 
-START_TEST(what_is_left_of_a_plan_is_said_as_options)
+TEST(what_is_left_of_a_plan_is_said_as_options)
 {
     struct swarm_less less = {.workers = 2, .noise_us = 90 * (uint64_t)SIM_S, .chosen = true};
     char *text;
@@ -79,7 +77,6 @@ START_TEST(what_is_left_of_a_plan_is_said_as_options)
     ck_assert_str_eq(text, " --keep-workers 2 --end 90 --faults none");
     free(text);
 }
-END_TEST
 
 /* ---- the disk */
 
@@ -133,7 +130,7 @@ static const struct {
     {"is dead", {.death = DISK_DEAD}, -EIO, false, DISK_DEAD},
 };
 
-START_TEST(a_commit_is_made_or_not_as_the_disk_has_it)
+TEST(a_commit_is_made_or_not_as_the_disk_has_it, .rows = ROWS(cases))
 {
     struct disk disk = cases[_i].disk;
 
@@ -144,17 +141,5 @@ START_TEST(a_commit_is_made_or_not_as_the_disk_has_it)
     ck_assert_uint_eq(disk.changes, cases[_i].kept);
     ck_assert_int_eq(env_remove(dir), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("world");
-
-    tcase_set_timeout(tc, 60);
-    tcase_add_test(tc, the_same_seed_gives_the_same_bytes);
-    tcase_add_test(tc, a_fault_that_is_left_out_leaves_the_others_as_they_are);
-    tcase_add_test(tc, what_is_left_of_a_plan_is_said_as_options);
-    tcase_add_loop_test(tc, a_commit_is_made_or_not_as_the_disk_has_it, 0,
-                        sizeof cases / sizeof *cases);
-    return run_cases("sim_world", tc);
-}
+SUITE(.timeout_s = 60);

@@ -123,7 +123,7 @@ static struct snapshot_writer *begin(void)
     return writer;
 }
 
-START_TEST(an_image_is_the_state)
+TEST(an_image_is_the_state)
 {
     scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
     scope(env_free) struct env *image = NULL;
@@ -144,10 +144,9 @@ START_TEST(an_image_is_the_state)
     ck_assert_int_eq(log_configuration_get(txn, &configuration), 0);
     ck_assert_mem_eq(configuration.base, "who", 3);
 }
-END_TEST
 
 /* Those that came with a newer program, and are not to be used before all have it. */
-START_TEST(an_older_program_hears_nothing_of_databases_without_records)
+TEST(an_older_program_hears_nothing_of_databases_without_records)
 {
     scope(snapshot_writer_free) struct snapshot_writer *writer = begin();
     scope(env_free) struct env *image = NULL;
@@ -166,9 +165,8 @@ START_TEST(an_older_program_hears_nothing_of_databases_without_records)
     ck_assert_int_eq(snapshot_finish(writer, &image), 0);
     ck_assert_uint_eq(hash_of(image), hash_of(env));
 }
-END_TEST
 
-START_TEST(it_is_as_of_when_reading_began)
+TEST(it_is_as_of_when_reading_began)
 {
     scope(snapshot_reader_free) struct snapshot_reader *reader = NULL;
     struct snapshot_position position = {0}, next;
@@ -185,9 +183,8 @@ START_TEST(it_is_as_of_when_reading_began)
     ck_assert_int_eq(env_grow(env, 2 * MAP), 0);
     ck_assert_int_eq(snapshot_read(reader, &next, CHUNK, &chunk, &position, &last), -ESTALE);
 }
-END_TEST
 
-START_TEST(a_chunk_left_out_or_repeated_is_told)
+TEST(a_chunk_left_out_or_repeated_is_told)
 {
     read_all();
     for (size_t at = 0; at < chunk_count; at += at < 3 || at + 4 > chunk_count ? 1 : 5) {
@@ -210,7 +207,6 @@ START_TEST(a_chunk_left_out_or_repeated_is_told)
         ck_assert_int_eq(give(left_out, at), SNAPSHOT_BAD);
     }
 }
-END_TEST
 
 /* Everything that was read, with a checksum that fits, to the end. */
 static int give_all(void)
@@ -227,7 +223,7 @@ static int give_all(void)
     return r;
 }
 
-START_TEST(chunks_that_changed_places_are_told)
+TEST(chunks_that_changed_places_are_told)
 {
     read_all();
     for (size_t i = 0; i + 1 < chunk_count; i++) {
@@ -243,9 +239,8 @@ START_TEST(chunks_that_changed_places_are_told)
     }
     ck_assert_int_eq(give_all(), 0);
 }
-END_TEST
 
-START_TEST(an_image_cut_short_is_told)
+TEST(an_image_cut_short_is_told)
 {
     size_t all;
 
@@ -254,10 +249,9 @@ START_TEST(an_image_cut_short_is_told)
     for (chunk_count = 0; chunk_count < all; chunk_count++)
         ck_assert_int_eq(give_all(), SNAPSHOT_BAD);
 }
-END_TEST
 
 /* A record that its chunk lacks, and none else misses. */
-START_TEST(a_chunk_without_its_last_record_is_told)
+TEST(a_chunk_without_its_last_record_is_told)
 {
     struct buffer *chunk;
     size_t at = 1, last = 1, len;
@@ -278,9 +272,8 @@ START_TEST(a_chunk_without_its_last_record_is_told)
     chunk->base[len - 1] ^= 1; /* Of the last record's value. */
     ck_assert_int_eq(give_all(), SNAPSHOT_MISMATCH);
 }
-END_TEST
 
-START_TEST(every_byte_of_the_end_counts)
+TEST(every_byte_of_the_end_counts)
 {
     struct buffer *end;
 
@@ -295,9 +288,8 @@ START_TEST(every_byte_of_the_end_counts)
     end->len--;
     ck_assert_int_eq(give_all(), SNAPSHOT_BAD);
 }
-END_TEST
 
-START_TEST(what_the_head_says_counts)
+TEST(what_the_head_says_counts)
 {
     struct buffer *head = &chunks[0];
 
@@ -308,9 +300,8 @@ START_TEST(what_the_head_says_counts)
         head->base[i] ^= 1;
     }
 }
-END_TEST
 
-START_TEST(any_bytes_end_in_a_result)
+TEST(any_bytes_end_in_a_result)
 {
     struct rng rng;
 
@@ -340,9 +331,8 @@ START_TEST(any_bytes_end_in_a_result)
         ck_assert_ptr_null(image);
     }
 }
-END_TEST
 
-START_TEST(a_position_that_is_none_is_refused)
+TEST(a_position_that_is_none_is_refused)
 {
     scope(snapshot_reader_free) struct snapshot_reader *reader = NULL;
     struct snapshot_position position = {.len = 13, .at = {200}}, next;
@@ -354,23 +344,5 @@ START_TEST(a_position_that_is_none_is_refused)
     position = (struct snapshot_position){.len = 5, .at = {1}};
     ck_assert_int_eq(snapshot_read(reader, &position, CHUNK, &chunk, &next, &last), SNAPSHOT_BAD);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("snapshot");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, an_image_is_the_state);
-    tcase_add_test(tc, an_older_program_hears_nothing_of_databases_without_records);
-    tcase_add_test(tc, it_is_as_of_when_reading_began);
-    tcase_add_test(tc, a_chunk_left_out_or_repeated_is_told);
-    tcase_add_test(tc, chunks_that_changed_places_are_told);
-    tcase_add_test(tc, an_image_cut_short_is_told);
-    tcase_add_test(tc, a_chunk_without_its_last_record_is_told);
-    tcase_add_test(tc, every_byte_of_the_end_counts);
-    tcase_add_test(tc, what_the_head_says_counts);
-    tcase_add_test(tc, any_bytes_end_in_a_result);
-    tcase_add_test(tc, a_position_that_is_none_is_refused);
-    return run_cases("snapshot", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -64,7 +64,7 @@ static void ck_assert_said(int r, const char *words)
     free(said);
 }
 
-START_TEST(a_damaged_entry_is_named_with_what_to_do)
+TEST(a_damaged_entry_is_named_with_what_to_do)
 {
     uint8_t key[8];
 
@@ -74,9 +74,8 @@ START_TEST(a_damaged_entry_is_named_with_what_to_do)
     ck_assert_said(-EUCLEAN, "join them anew");
     ck_assert_said(-EUCLEAN, "restore a backup");
 }
-END_TEST
 
-START_TEST(a_missing_entry_is_named)
+TEST(a_missing_entry_is_named)
 {
     scope(txn_abort) struct txn *txn = NULL;
     uint8_t key[8];
@@ -87,15 +86,13 @@ START_TEST(a_missing_entry_is_named)
     ck_assert_int_eq(txn_commit(steal(txn)), 0);
     ck_assert_said(-EUCLEAN, "log entry 6 is damaged");
 }
-END_TEST
 
-START_TEST(damage_elsewhere_is_said_to_be_there)
+TEST(damage_elsewhere_is_said_to_be_there)
 {
     ck_assert_said(-EUCLEAN, "its content is damaged; if other managers are well");
 }
-END_TEST
 
-START_TEST(other_formats_are_told_apart)
+TEST(other_formats_are_told_apart)
 {
     struct manager_identity self;
     int r;
@@ -110,9 +107,8 @@ START_TEST(other_formats_are_told_apart)
     ck_assert_said(r, "it is of format 1, written by an older version");
     ck_assert_said(r, "this one reads format 2");
 }
-END_TEST
 
-START_TEST(without_a_database_something_is_said)
+TEST(without_a_database_something_is_said)
 {
     struct env *was = env;
 
@@ -126,17 +122,5 @@ START_TEST(without_a_database_something_is_said)
     ck_assert_said(-EIO, "Input/output error: the disk failed");
     env = was;
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("start_problem");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_damaged_entry_is_named_with_what_to_do);
-    tcase_add_test(tc, a_missing_entry_is_named);
-    tcase_add_test(tc, damage_elsewhere_is_said_to_be_there);
-    tcase_add_test(tc, other_formats_are_told_apart);
-    tcase_add_test(tc, without_a_database_something_is_said);
-    return run_cases("start_problem", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -114,7 +114,7 @@ static void drain(void)
     ck_assert_done();
 }
 
-START_TEST(nothing_is_kept_before_level_2)
+TEST(nothing_is_kept_before_level_2)
 {
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
@@ -126,9 +126,8 @@ START_TEST(nothing_is_kept_before_level_2)
     report(worker, 7, RUNNING, w.now_ms, 0, "");
     ck_assert_noted(ID_7 " RUNNING v2;");
 }
-END_TEST
 
-START_TEST(a_task_s_states_outlive_its_record)
+TEST(a_task_s_states_outlive_its_record)
 {
     uint64_t seq;
 
@@ -142,9 +141,8 @@ START_TEST(a_task_s_states_outlive_its_record)
     ck_assert_noted(ID_7 " PENDING v1;" ID_7 " RUNNING v2;" ID_7 " RUNNING to stop v3;" ID_7
                          " STOPPED to stop v4;");
 }
-END_TEST
 
-START_TEST(an_instance_is_noted_when_its_status_or_connection_changes)
+TEST(an_instance_is_noted_when_its_status_or_connection_changes)
 {
     begin(2);
     register_worker(1, "", 1 << 20, 1 << 20, 2);
@@ -158,9 +156,8 @@ START_TEST(an_instance_is_noted_when_its_status_or_connection_changes)
     register_worker(1, "", 1 << 20, 1 << 20, 3);
     ck_assert_noted(ID_1 " status 1 connected;");
 }
-END_TEST
 
-START_TEST(services_and_deployments_are_noted_by_ecs_s_names)
+TEST(services_and_deployments_are_noted_by_ecs_s_names)
 {
     begin(2);
     note(0, false, event_unplaced("web", &(struct place_result){.reason = PLACE_NO_WORKERS}));
@@ -172,14 +169,13 @@ START_TEST(services_and_deployments_are_noted_by_ecs_s_names)
     update_service("web", -1, NULL, true);
     ck_assert_noted("SERVICE_DEPLOYMENT_IN_PROGRESS " SECOND ";");
 }
-END_TEST
 
 static int print_names(void *context, const struct state_change *change)
 {
     return change->type == STATE_CHANGE_TASK ? (cursor++, 0) : print_change(context, change);
 }
 
-START_TEST(a_service_whose_tasks_do_not_start_is_noted_once)
+TEST(a_service_whose_tasks_do_not_start_is_noted_once)
 {
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
@@ -192,9 +188,8 @@ START_TEST(a_service_whose_tasks_do_not_start_is_noted_once)
     ck_assert_int_eq(state_changes_read(w.txn, cursor, print_names, &text, &lost), 0);
     ck_assert_str_eq(buffer_text(&text), "SERVICE_TASK_START_IMPAIRED;");
 }
-END_TEST
 
-START_TEST(a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to)
+TEST(a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to)
 {
     Ecs__DeploymentCircuitBreaker breaker = ECS__DEPLOYMENT_CIRCUIT_BREAKER__INIT;
     Ecs__DeploymentConfiguration configuration = ECS__DEPLOYMENT_CONFIGURATION__INIT;
@@ -222,9 +217,8 @@ START_TEST(a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to)
     ck_assert_str_eq(buffer_text(&text), "SERVICE_DEPLOYMENT_FAILED " SECOND
                                          ";SERVICE_DEPLOYMENT_IN_PROGRESS " FIRST ";");
 }
-END_TEST
 
-START_TEST(a_command_writes_one_record_or_none)
+TEST(a_command_writes_one_record_or_none)
 {
     size_t before;
 
@@ -237,7 +231,6 @@ START_TEST(a_command_writes_one_record_or_none)
     ck_assert_uint_eq(records(), before + 1);
     ck_assert_uint_eq(last(), cursor + 100);
 }
-END_TEST
 
 struct span {
     uint64_t first, count, most;
@@ -253,7 +246,7 @@ static int count_change(void *context, const struct state_change *change)
     return ++span->count == span->most;
 }
 
-START_TEST(the_oldest_go_first_and_a_late_reader_learns_how_many)
+TEST(the_oldest_go_first_and_a_late_reader_learns_how_many)
 {
     struct span all = {0}, page = {.most = 3}, none = {0};
     uint64_t lost;
@@ -276,9 +269,8 @@ START_TEST(the_oldest_go_first_and_a_late_reader_learns_how_many)
     ck_assert_int_eq(state_changes_read(w.txn, UINT64_MAX, count_change, &none, &lost), 0);
     ck_assert_uint_eq(none.count + lost, 0);
 }
-END_TEST
 
-START_TEST(a_record_that_is_cut_or_missing_is_found)
+TEST(a_record_that_is_cut_or_missing_is_found)
 {
     scope(buffer_fini) struct buffer whole = {0}, text = {0};
     char *difference = NULL;
@@ -305,12 +297,5 @@ START_TEST(a_record_that_is_cut_or_missing_is_found)
     ck_assert_int_eq(record_drop(w.txn, TABLE_STATE_CHANGE, &key), 0);
     ck_assert_int_eq(tables_check(w.txn, &difference), -EUCLEAN);
 }
-END_TEST
 
-RUN_TESTS("state changes", nothing_is_kept_before_level_2, a_task_s_states_outlive_its_record,
-          an_instance_is_noted_when_its_status_or_connection_changes,
-          services_and_deployments_are_noted_by_ecs_s_names,
-          a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to,
-          a_service_whose_tasks_do_not_start_is_noted_once, a_command_writes_one_record_or_none,
-          the_oldest_go_first_and_a_late_reader_learns_how_many,
-          a_record_that_is_cut_or_missing_is_found)
+SUITE(.set_up = world_open, .tear_down = world_close);

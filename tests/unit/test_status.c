@@ -59,7 +59,7 @@ static void tear_down(void)
     rmdir(dir);
 }
 
-START_TEST(the_json_is_the_contract)
+TEST(the_json_is_the_contract)
 {
     json_t *status = status_of(&lab);
     json_t *wanted =
@@ -89,9 +89,8 @@ START_TEST(the_json_is_the_contract)
     json_decref(status);
     json_decref(wanted);
 }
-END_TEST
 
-START_TEST(people_see_nodes_and_faults)
+TEST(people_see_nodes_and_faults)
 {
     json_t *status;
     char *text = NULL;
@@ -114,14 +113,5 @@ START_TEST(people_see_nodes_and_faults)
     free(text);
     json_decref(status);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("status");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, the_json_is_the_contract);
-    tcase_add_test(tc, people_see_nodes_and_faults);
-    return run_cases("lab", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

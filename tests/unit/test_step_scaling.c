@@ -74,7 +74,7 @@ static const struct {
     {STEP_EXACT, 0, TWO, true, 3, 7, 2},
 };
 
-START_TEST(the_step_of_the_breach_counts)
+TEST(the_step_of_the_breach_counts, .rows = ROWS(rows))
 {
     struct step_rules rules = {rows[_i].kind, rows[_i].least, .count = rows[_i].count};
     uint32_t wanted;
@@ -83,13 +83,4 @@ START_TEST(the_step_of_the_breach_counts)
     wanted = step_wanted(&rules, rows[_i].above, rows[_i].breach, rows[_i].present);
 
     ck_assert_msg(wanted == rows[_i].wanted, "row %d: %u", _i, wanted);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *steps = tcase_create("steps");
-
-    tcase_add_loop_test(steps, the_step_of_the_breach_counts, 0, ROWS(rows));
-    return run_cases("step_scaling", steps);
 }

@@ -17,12 +17,11 @@ static const struct {
     {"3", SIGQUIT}, {"SIGNOTHING", SIGTERM}, {"999", SIGTERM},
 };
 
-START_TEST(images_name_signals_in_several_ways)
+TEST(images_name_signals_in_several_ways, .rows = ROWS(names))
 {
     ck_assert_int_eq(stop_signal_parse(names[_i].text), names[_i].number);
     ck_assert_int_eq(stop_signal_parse("SIGRTMIN+3"), SIGRTMIN + 3);
 }
-END_TEST
 
 static void handle(int number)
 {
@@ -65,7 +64,7 @@ static _Noreturn void live(size_t way, int ready)
         pause();
 }
 
-START_TEST(a_process_hears_what_it_handles_or_its_child_might)
+TEST(a_process_hears_what_it_handles_or_its_child_might, .rows = ROWS(ways))
 {
     int ends[2];
     pid_t pid;
@@ -81,15 +80,4 @@ START_TEST(a_process_hears_what_it_handles_or_its_child_might)
     waitpid(pid, NULL, 0);
     close(ends[0]);
     close(ends[1]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("stop_signal");
-
-    tcase_add_loop_test(tc, images_name_signals_in_several_ways, 0, sizeof names / sizeof *names);
-    tcase_add_loop_test(tc, a_process_hears_what_it_handles_or_its_child_might, 0,
-                        sizeof ways / sizeof *ways);
-    return run_cases("worker", tc);
 }

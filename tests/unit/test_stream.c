@@ -39,7 +39,7 @@ static void set_up(void)
     ends_listen((struct listener_config){.connections_max = 1});
 }
 
-START_TEST(bytes_arrive_in_the_order_they_were_written)
+TEST(bytes_arrive_in_the_order_they_were_written)
 {
     scope(buffer_fini) struct buffer all = {0};
 
@@ -63,7 +63,6 @@ START_TEST(bytes_arrive_in_the_order_they_were_written)
     ck_assert_mem_eq(near.got.base, all.base, all.len);
     ck_assert_uint_eq(stream_queued(near.stream), 0);
 }
-END_TEST
 
 static void write_once(uv_prepare_t *prepare)
 {
@@ -72,7 +71,7 @@ static void write_once(uv_prepare_t *prepare)
     ck_assert_int_eq(stream_write(near.stream, text("of a turn")), 0);
 }
 
-START_TEST(a_write_just_before_the_loop_blocks_leaves_at_once)
+TEST(a_write_just_before_the_loop_blocks_leaves_at_once)
 {
     static uv_prepare_t prepare; /* Outlives the test: it closes in tear_down. */
     uint64_t began = uv_hrtime();
@@ -85,9 +84,8 @@ START_TEST(a_write_just_before_the_loop_blocks_leaves_at_once)
     ck_assert_uint_lt(uv_hrtime() - began, 5000000000u); /* Not when some timer comes by. */
     uv_close((uv_handle_t *)&prepare, NULL);
 }
-END_TEST
 
-START_TEST(a_peer_that_closes_is_an_end_of_file)
+TEST(a_peer_that_closes_is_an_end_of_file)
 {
     connect_here();
     end_close(&far);
@@ -95,9 +93,8 @@ START_TEST(a_peer_that_closes_is_an_end_of_file)
     ck_assert_int_eq(near.reason, STREAM_EOF);
     loop_until(far.closed);
 }
-END_TEST
 
-START_TEST(closing_offers_what_is_queued_to_the_kernel)
+TEST(closing_offers_what_is_queued_to_the_kernel)
 {
     connect_here();
     ck_assert_int_eq(stream_write(far.stream, text("goodbye")), 0);
@@ -105,9 +102,8 @@ START_TEST(closing_offers_what_is_queued_to_the_kernel)
     loop_until(near.reason);
     ck_assert_str_eq(buffer_text(&near.got), "goodbye");
 }
-END_TEST
 
-START_TEST(a_reset_is_told)
+TEST(a_reset_is_told)
 {
     struct linger hard = {.l_onoff = 1, .l_linger = 0};
     int fd = raw_connect();
@@ -120,9 +116,8 @@ START_TEST(a_reset_is_told)
     ck_assert_int_eq(stream_write(far.stream, text("to nobody")), 0);
     ck_assert_uint_eq(stream_queued(far.stream), 0);
 }
-END_TEST
 
-START_TEST(nobody_there_is_a_refusal)
+TEST(nobody_there_is_a_refusal, .in = "connections")
 {
     listener_close(listener, NULL, NULL);
     listener = NULL;
@@ -132,9 +127,8 @@ START_TEST(nobody_there_is_a_refusal)
     ck_assert_int_eq(near.reason, -ECONNREFUSED);
     ck_assert_int_eq(near.opened, 0);
 }
-END_TEST
 
-START_TEST(connecting_takes_no_longer_than_allowed)
+TEST(connecting_takes_no_longer_than_allowed, .in = "connections")
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), fds[3];
     struct sockaddr_storage silent = here;
@@ -155,9 +149,8 @@ START_TEST(connecting_takes_no_longer_than_allowed)
         close(fds[i]);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_connection_leaves_from_the_address_it_was_given)
+TEST(a_connection_leaves_from_the_address_it_was_given, .in = "connections")
 {
     struct sockaddr_storage source;
     char host[ADDRESS_TEXT];
@@ -168,9 +161,8 @@ START_TEST(a_connection_leaves_from_the_address_it_was_given)
     ck_assert_str_eq(address_host(stream_peer(far.stream), host), "127.1.2.3");
     ck_assert(address_is(stream_peer(near.stream), &here));
 }
-END_TEST
 
-START_TEST(a_source_that_is_not_ours_is_refused)
+TEST(a_source_that_is_not_ours_is_refused, .in = "connections")
 {
     struct sockaddr_storage source;
 
@@ -178,18 +170,16 @@ START_TEST(a_source_that_is_not_ours_is_refused)
     ck_assert_int_eq(try_connect(here, &source, 5000, &near), -EADDRNOTAVAIL);
     ck_assert_ptr_null(near.stream);
 }
-END_TEST
 
-START_TEST(a_busy_port_is_refused)
+TEST(a_busy_port_is_refused, .in = "connections")
 {
     struct listener *other = NULL;
 
     ck_assert_int_eq(try_listen(here, 1, &other), -EADDRINUSE);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
-START_TEST(whoever_comes_beyond_the_limit_is_closed_until_one_leaves)
+TEST(whoever_comes_beyond_the_limit_is_closed_until_one_leaves, .in = "connections")
 {
     struct end second = {0}, third = {0};
 
@@ -205,9 +195,8 @@ START_TEST(whoever_comes_beyond_the_limit_is_closed_until_one_leaves)
     end_close(&third);
     loop_until(second.closed && third.closed);
 }
-END_TEST
 
-START_TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
+TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
 {
     static uint8_t block[1 << 20];
     struct bytes bytes = {block, sizeof block};
@@ -223,9 +212,8 @@ START_TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
     ck_assert_uint_gt(stream_queued(far.stream), LIMIT_STREAM_QUEUED_BYTES - sizeof block);
     close(fd);
 }
-END_TEST
 
-START_TEST(who_asks_is_called_once_when_there_is_room)
+TEST(who_asks_is_called_once_when_there_is_room)
 {
     ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
     near.inside++;
@@ -238,9 +226,8 @@ START_TEST(who_asks_is_called_once_when_there_is_room)
     loop_until(far.got.len == 1);
     ck_assert_int_eq(near.writable, 1);
 }
-END_TEST
 
-START_TEST(a_stream_may_be_closed_from_its_own_callback)
+TEST(a_stream_may_be_closed_from_its_own_callback)
 {
     far.closes_when_it_hears = true;
     connect_here();
@@ -249,49 +236,14 @@ START_TEST(a_stream_may_be_closed_from_its_own_callback)
     loop_until(near.reason);
     ck_assert_int_eq(far.reason, 0);
 }
-END_TEST
 
-START_TEST(closing_while_connecting_calls_nothing_but_closed)
+TEST(closing_while_connecting_calls_nothing_but_closed, .in = "connections")
 {
     ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
     end_close(&near);
     loop_until(near.closed);
     ck_assert_int_eq(near.opened + near.reason, 0);
 }
-END_TEST
 
-static TCase *case_of_connections(void)
-{
-    TCase *tc = tcase_create("connections");
-
-    tcase_add_checked_fixture(tc, set_up, ends_tear_down);
-    tcase_add_test(tc, nobody_there_is_a_refusal);
-    tcase_add_test(tc, connecting_takes_no_longer_than_allowed);
-    tcase_add_test(tc, a_connection_leaves_from_the_address_it_was_given);
-    tcase_add_test(tc, a_source_that_is_not_ours_is_refused);
-    tcase_add_test(tc, a_busy_port_is_refused);
-    tcase_add_test(tc, whoever_comes_beyond_the_limit_is_closed_until_one_leaves);
-    tcase_add_test(tc, closing_while_connecting_calls_nothing_but_closed);
-    return tc;
-}
-
-static TCase *case_of_bytes(void)
-{
-    TCase *tc = tcase_create("bytes");
-
-    tcase_add_checked_fixture(tc, set_up, ends_tear_down);
-    tcase_add_test(tc, bytes_arrive_in_the_order_they_were_written);
-    tcase_add_test(tc, a_write_just_before_the_loop_blocks_leaves_at_once);
-    tcase_add_test(tc, a_peer_that_closes_is_an_end_of_file);
-    tcase_add_test(tc, closing_offers_what_is_queued_to_the_kernel);
-    tcase_add_test(tc, a_reset_is_told);
-    tcase_add_test(tc, a_peer_that_does_not_read_meets_the_bound_of_the_queue);
-    tcase_add_test(tc, who_asks_is_called_once_when_there_is_room);
-    tcase_add_test(tc, a_stream_may_be_closed_from_its_own_callback);
-    return tc;
-}
-
-int main(void)
-{
-    return run_cases("net", case_of_connections(), case_of_bytes());
-}
+SUITE(.set_up = set_up, .tear_down = ends_tear_down);
+CASE("connections", .set_up = set_up, .tear_down = ends_tear_down);

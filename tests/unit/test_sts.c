@@ -21,9 +21,8 @@ static void issue(const State__Settings *settings, struct session_credentials *o
     session.name = "0123456789abcdef0123456789abcdef";
     ck_assert_int_eq(session_issue(settings, &session, random_bytes, out), 0);
 }
-END_TEST
 
-START_TEST(a_token_says_what_was_put_into_it)
+TEST(a_token_says_what_was_put_into_it)
 {
     const State__Settings settings = cluster("the authority's key");
     struct session_credentials credentials;
@@ -39,9 +38,8 @@ START_TEST(a_token_says_what_was_put_into_it)
     ck_assert_str_eq(secret, credentials.secret);
     session_credentials_fini(&credentials);
 }
-END_TEST
 
-START_TEST(no_two_sessions_share_a_key)
+TEST(no_two_sessions_share_a_key)
 {
     const State__Settings settings = cluster("the authority's key");
     struct session_credentials one, other;
@@ -57,9 +55,8 @@ START_TEST(no_two_sessions_share_a_key)
     session_credentials_fini(&one);
     session_credentials_fini(&other);
 }
-END_TEST
 
-START_TEST(another_authority_opens_nothing)
+TEST(another_authority_opens_nothing)
 {
     const State__Settings settings = cluster("the authority's key");
     const State__Settings other = cluster("its successor's");
@@ -72,9 +69,8 @@ START_TEST(another_authority_opens_nothing)
                      SESSION_INVALID);
     session_credentials_fini(&credentials);
 }
-END_TEST
 
-START_TEST(a_token_that_was_changed_anywhere_is_refused)
+TEST(a_token_that_was_changed_anywhere_is_refused)
 {
     const State__Settings settings = cluster("the authority's key");
     struct session_credentials credentials;
@@ -96,16 +92,4 @@ START_TEST(a_token_that_was_changed_anywhere_is_refused)
         *at = kept;
     }
     session_credentials_fini(&credentials);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("sessions");
-
-    tcase_add_test(tc, a_token_says_what_was_put_into_it);
-    tcase_add_test(tc, no_two_sessions_share_a_key);
-    tcase_add_test(tc, another_authority_opens_nothing);
-    tcase_add_test(tc, a_token_that_was_changed_anywhere_is_refused);
-    return run_cases("sts", tc);
 }

@@ -159,7 +159,7 @@ static void tear_down(void)
 
 /* ---- claims */
 
-START_TEST(who_comes_after_one_that_stops_waits_until_that_has_ended)
+TEST(who_comes_after_one_that_stops_waits_until_that_has_ended)
 {
     start(1, "/db/");
     stop(1);
@@ -173,9 +173,8 @@ START_TEST(who_comes_after_one_that_stops_waits_until_that_has_ended)
     turn_tells(NOW_MS, "1 STOPPED, 2 PENDING, ");
     told_is("start 2, ");
 }
-END_TEST
 
-START_TEST(one_that_drains_is_waited_for_however_long_that_takes)
+TEST(one_that_drains_is_waited_for_however_long_that_takes)
 {
     scope(text_free) char *id = bench_id(1);
 
@@ -190,18 +189,16 @@ START_TEST(one_that_drains_is_waited_for_however_long_that_takes)
     turn_tells(NOW_MS + 3600 * 1000, "1 STOPPED, 2 PENDING, ");
     told_is("start 1, stop 1, start 2, ");
 }
-END_TEST
 
-START_TEST(those_that_are_to_run_may_run_together)
+TEST(those_that_are_to_run_may_run_together)
 {
     start(1, "/db/");
     start(2, "/db/");
     turn_tells(NOW_MS, "");
     told_is("start 1, start 2, ");
 }
-END_TEST
 
-START_TEST(who_writes_elsewhere_does_not_wait)
+TEST(who_writes_elsewhere_does_not_wait)
 {
     start(1, "/db/");
     stop(1);
@@ -210,9 +207,8 @@ START_TEST(who_writes_elsewhere_does_not_wait)
     start(4, "/db/inner/");
     told_is("start 1, stop 1, start 2, start 3, ");
 }
-END_TEST
 
-START_TEST(one_that_ends_by_itself_is_waited_for_too)
+TEST(one_that_ends_by_itself_is_waited_for_too)
 {
     start(1, "/db/");
     becomes(1, STATE__TASK_STATE__TASK_STOPPING);
@@ -221,9 +217,8 @@ START_TEST(one_that_ends_by_itself_is_waited_for_too)
     turn_tells(NOW_MS, "2 PENDING after 1, ");
     told_is("start 1, ");
 }
-END_TEST
 
-START_TEST(who_waits_has_ended_when_it_is_told_to_stop)
+TEST(who_waits_has_ended_when_it_is_told_to_stop)
 {
     start(1, "/db/");
     stop(1);
@@ -235,9 +230,8 @@ START_TEST(who_waits_has_ended_when_it_is_told_to_stop)
     turn_tells(NOW_MS, "1 STOPPED, 3 PENDING, ");
     told_is("start 1, stop 1, start 3, ");
 }
-END_TEST
 
-START_TEST(who_waits_for_several_names_the_next_one)
+TEST(who_waits_for_several_names_the_next_one)
 {
     start(1, "/db/");
     start(2, "/db/");
@@ -251,9 +245,8 @@ START_TEST(who_waits_for_several_names_the_next_one)
     turn_tells(NOW_MS, "2 STOPPED, 9 PENDING, ");
     told_is("start 1, start 2, stop 1, stop 2, start 9 with x, ");
 }
-END_TEST
 
-START_TEST(after_a_restart_who_was_not_started_waits_until_the_managers_have_spoken)
+TEST(after_a_restart_who_was_not_started_waits_until_the_managers_have_spoken)
 {
     adopt(1, "/db/", false);
     adopt(2, "/other/", true);
@@ -265,9 +258,8 @@ START_TEST(after_a_restart_who_was_not_started_waits_until_the_managers_have_spo
     turn_tells(NOW_MS, "3 PENDING, ");
     told_is("start 3, ");
 }
-END_TEST
 
-START_TEST(who_is_found_by_name_serves_on_for_a_moment)
+TEST(who_is_found_by_name_serves_on_for_a_moment)
 {
     scope(text_free) char *id = bench_id(1);
 
@@ -284,9 +276,8 @@ START_TEST(who_is_found_by_name_serves_on_for_a_moment)
     turn_tells(NOW_MS + 1600, "");
     told_is("");
 }
-END_TEST
 
-START_TEST(nobody_waits_for_one_that_cannot_be_killed)
+TEST(nobody_waits_for_one_that_cannot_be_killed)
 {
     start(1, "/db/");
     stop(1);
@@ -302,22 +293,5 @@ START_TEST(nobody_waits_for_one_that_cannot_be_killed)
     start(4, "/db/");
     told_is("start 1, stop 1, start 4, ");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("succession");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, who_comes_after_one_that_stops_waits_until_that_has_ended);
-    tcase_add_test(tc, one_that_drains_is_waited_for_however_long_that_takes);
-    tcase_add_test(tc, those_that_are_to_run_may_run_together);
-    tcase_add_test(tc, who_writes_elsewhere_does_not_wait);
-    tcase_add_test(tc, one_that_ends_by_itself_is_waited_for_too);
-    tcase_add_test(tc, who_waits_has_ended_when_it_is_told_to_stop);
-    tcase_add_test(tc, who_waits_for_several_names_the_next_one);
-    tcase_add_test(tc, after_a_restart_who_was_not_started_waits_until_the_managers_have_spoken);
-    tcase_add_test(tc, who_is_found_by_name_serves_on_for_a_moment);
-    tcase_add_test(tc, nobody_waits_for_one_that_cannot_be_killed);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -15,7 +15,7 @@ static const char *const ascending[] = {"0.1.0",
                                         "0.10.0",
                                         "1.0.0"};
 
-START_TEST(versions_are_ordered_as_dpkg_does)
+TEST(versions_are_ordered_as_dpkg_does, .rows = ROWS(ascending))
 {
     for (int j = 0; j < ROWS(ascending); j++) {
         int order = survey_compare(ascending[_i], ascending[j]);
@@ -23,7 +23,6 @@ START_TEST(versions_are_ordered_as_dpkg_does)
         ck_assert_int_eq((order > 0) - (order < 0), (_i > j) - (_i < j));
     }
 }
-END_TEST
 
 #define OLD          "'release':'0.2.0','highestLevel':2"
 #define OURS         "'release':'0.3.0','highestLevel':3"
@@ -65,7 +64,7 @@ static json_t *parse(char *text)
     return json;
 }
 
-START_TEST(the_next_step_is_found)
+TEST(the_next_step_is_found, .rows = ROWS(rows))
 {
     const struct levels program = {.release = "0.3.0", .lowest = 2, .highest = 3};
     json_t *managers =
@@ -82,14 +81,4 @@ START_TEST(the_next_step_is_found)
     json_decref(survey);
     json_decref(workers);
     json_decref(managers);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("survey");
-
-    tcase_add_loop_test(tc, versions_are_ordered_as_dpkg_does, 0, ROWS(ascending));
-    tcase_add_loop_test(tc, the_next_step_is_found, 0, ROWS(rows));
-    return run_cases("cli", tc);
 }

@@ -16,7 +16,7 @@ static char *printed(const struct table *table)
     return text;
 }
 
-START_TEST(columns_are_as_wide_as_their_widest_cell)
+TEST(columns_are_as_wide_as_their_widest_cell)
 {
     scope(table_free) struct table *table = table_new("NAME", "PID", "ZONE", NULL);
     char *text;
@@ -33,9 +33,8 @@ START_TEST(columns_are_as_wide_as_their_widest_cell)
                            "a-longer-one  -        b\n");
     free(text);
 }
-END_TEST
 
-START_TEST(a_table_without_rows_is_its_head)
+TEST(a_table_without_rows_is_its_head)
 {
     scope(table_free) struct table *table = table_new("A", "B", NULL);
     char *text = printed(table);
@@ -43,9 +42,8 @@ START_TEST(a_table_without_rows_is_its_head)
     ck_assert_str_eq(text, "A  B\n");
     free(text);
 }
-END_TEST
 
-START_TEST(cells_do_not_move_the_cursor_and_count_as_seen)
+TEST(cells_do_not_move_the_cursor_and_count_as_seen)
 {
     scope(table_free) struct table *table = table_new("A", "B", NULL);
     char *text;
@@ -60,9 +58,8 @@ START_TEST(cells_do_not_move_the_cursor_and_count_as_seen)
                            "\xc3\xa9\xc3\xa9\xc3\xa9\xc3\xa9\xc3\xa9\xc3\xa9  -\n");
     free(text);
 }
-END_TEST
 
-START_TEST(times_are_utc_and_none_is_none)
+TEST(times_are_utc_and_none_is_none)
 {
     scope(table_free) struct table *table = table_new("AT", "OR", NULL);
     char *text;
@@ -73,16 +70,4 @@ START_TEST(times_are_utc_and_none_is_none)
     ck_assert_str_eq(text, "AT                   OR\n"
                            "2023-11-14 22:13:20  -\n");
     free(text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("table");
-
-    tcase_add_test(tc, columns_are_as_wide_as_their_widest_cell);
-    tcase_add_test(tc, a_table_without_rows_is_its_head);
-    tcase_add_test(tc, cells_do_not_move_the_cursor_and_count_as_seen);
-    tcase_add_test(tc, times_are_utc_and_none_is_none);
-    return run_cases("cli", tc);
 }

@@ -40,7 +40,7 @@ static void del_first(enum table table)
     ck_assert_int_eq(cursor_del(cursor), 0);
 }
 
-START_TEST(a_lost_key_is_found_in_every_table)
+TEST(a_lost_key_is_found_in_every_table)
 {
     static const enum table tables[] = {
         TABLE_CLUSTER,
@@ -78,9 +78,8 @@ START_TEST(a_lost_key_is_found_in_every_table)
         free(text);
     }
 }
-END_TEST
 
-START_TEST(a_key_too_many_is_found_in_every_index)
+TEST(a_key_too_many_is_found_in_every_index)
 {
     static const enum table tables[] = {
         TABLE_CLUSTER_NAME,    TABLE_CLUSTER_COUNT,   TABLE_FAMILY,
@@ -104,10 +103,9 @@ START_TEST(a_key_too_many_is_found_in_every_index)
         free(text);
     }
 }
-END_TEST
 
 /* Records whose numbers follow from others, each with one that does not. */
-START_TEST(a_wrong_count_is_found_and_named)
+TEST(a_wrong_count_is_found_and_named)
 {
     static const struct {
         enum table table;
@@ -140,9 +138,8 @@ START_TEST(a_wrong_count_is_found_and_named)
         ck_assert_ptr_null(verdict());
     }
 }
-END_TEST
 
-START_TEST(a_token_under_another_id_is_found)
+TEST(a_token_under_another_id_is_found)
 {
     State__JoinToken token = STATE__JOIN_TOKEN__INIT;
     struct key key = {0};
@@ -162,9 +159,8 @@ START_TEST(a_token_under_another_id_is_found)
     ck_assert_str_eq(text, "join_token: a record under another id");
     free(text);
 }
-END_TEST
 
-START_TEST(a_record_that_cannot_be_read_is_a_failure_not_a_difference)
+TEST(a_record_that_cannot_be_read_is_a_failure_not_a_difference)
 {
     State__Cluster *cluster = NULL;
     struct key key;
@@ -177,9 +173,5 @@ START_TEST(a_record_that_cannot_be_read_is_a_failure_not_a_difference)
     ck_assert_ptr_null(cluster);
     ck_assert_int_eq(tables_check(w.txn, &text), -EUCLEAN);
 }
-END_TEST
 
-RUN_TESTS("tables_check", a_lost_key_is_found_in_every_table,
-          a_key_too_many_is_found_in_every_index, a_wrong_count_is_found_and_named,
-          a_token_under_another_id_is_found,
-          a_record_that_cannot_be_read_is_a_failure_not_a_difference)
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -85,7 +85,7 @@ static bool never(void *context)
     return false;
 }
 
-START_TEST(an_event_makes_its_sample)
+TEST(an_event_makes_its_sample, .rows = ROWS(rows))
 {
     scope(metric_filter_free) struct metric_filter *filter = NULL;
     scope(log_batch_fini) struct log_batch lines = {0};
@@ -111,11 +111,10 @@ START_TEST(an_event_makes_its_sample)
     ck_assert_str_eq(buffer_text(&seen), rows[_i].samples);
     message_free((ProtobufCMessage *)samples);
 }
-END_TEST
 
 /* ---- what is remembered */
 
-START_TEST(what_is_forgotten_does_not_count_again)
+TEST(what_is_forgotten_does_not_count_again)
 {
     struct counted *counted = counted_new(4, 100);
 
@@ -129,9 +128,8 @@ START_TEST(what_is_forgotten_does_not_count_again)
     ck_assert_int_eq(counted_note(counted, 160, 120, 200), COUNTED_ALREADY);
     counted_free(counted);
 }
-END_TEST
 
-START_TEST(a_clock_that_is_ahead_keeps_nobody_from_counting)
+TEST(a_clock_that_is_ahead_keeps_nobody_from_counting)
 {
     struct counted *counted = counted_new(1, 100);
 
@@ -140,7 +138,6 @@ START_TEST(a_clock_that_is_ahead_keeps_nobody_from_counting)
         ck_assert_int_eq(counted_note(counted, i, 200 + i, 200 + i), COUNTED_NOT_YET);
     counted_free(counted);
 }
-END_TEST
 
 /* ---- a manager that tells itself */
 
@@ -233,7 +230,7 @@ static void run_until_told(void)
         uv_run(&manager.loop, UV_RUN_ONCE);
 }
 
-START_TEST(lines_that_come_again_count_once)
+TEST(lines_that_come_again_count_once)
 {
     const uint64_t now_ms = core_loop_wall_ms() + 1;
 
@@ -244,9 +241,8 @@ START_TEST(lines_that_come_again_count_once)
     run_until_told();
     ck_assert_double_eq(sum_at(now_ms - WAITED_MS), 907);
 }
-END_TEST
 
-START_TEST(an_untimely_event_takes_no_other_with_it)
+TEST(an_untimely_event_takes_no_other_with_it)
 {
     const uint64_t now_ms = core_loop_wall_ms() + 1, day_ms = 86400000;
     const uint64_t times_ms[] = {now_ms - 15 * day_ms, now_ms, now_ms + day_ms};
@@ -262,7 +258,6 @@ START_TEST(an_untimely_event_takes_no_other_with_it)
     ck_assert_double_eq(sum_at(now_ms), 1);
     ck_assert_double_eq(sum_at(times_ms[2]), 0);
 }
-END_TEST
 
 /* Count 200 lines with the same ids each time: one that is found at once, and then this one. */
 static void count_with(const char *text, uint64_t now_ms)
@@ -278,7 +273,7 @@ static void count_with(const char *text, uint64_t now_ms)
                   &(uint64_t){200000});
 }
 
-START_TEST(a_tally_that_ran_out_of_time_hides_no_whole_one)
+TEST(a_tally_that_ran_out_of_time_hides_no_whole_one)
 {
     const uint64_t now_ms = core_loop_wall_ms() + 1;
 
@@ -287,7 +282,6 @@ START_TEST(a_tally_that_ran_out_of_time_hides_no_whole_one)
     run_until_told();
     ck_assert_double_eq(sum_at(now_ms), 200);
 }
-END_TEST
 
 /* Take what another manager has of the last hour, as after an absence. */
 static void catch_up(struct metrics *other)
@@ -310,7 +304,7 @@ static void catch_up(struct metrics *other)
     }
 }
 
-START_TEST(what_was_caught_up_on_does_not_count_again)
+TEST(what_was_caught_up_on_does_not_count_again)
 {
     const uint64_t sent_ms = core_loop_wall_ms() + 1;
     Cloudwatch__PutMetricDataRequest samples = CLOUDWATCH__PUT_METRIC_DATA_REQUEST__INIT;
@@ -334,19 +328,5 @@ START_TEST(what_was_caught_up_on_does_not_count_again)
     run_until_told();
     ck_assert_double_eq(sum_at(sent_ms - WAITED_MS), 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("tallies");
-
-    tcase_add_checked_fixture(tc, manager_open, manager_close);
-    tcase_add_loop_test(tc, an_event_makes_its_sample, 0, ROWS(rows));
-    tcase_add_test(tc, what_is_forgotten_does_not_count_again);
-    tcase_add_test(tc, a_clock_that_is_ahead_keeps_nobody_from_counting);
-    tcase_add_test(tc, lines_that_come_again_count_once);
-    tcase_add_test(tc, what_was_caught_up_on_does_not_count_again);
-    tcase_add_test(tc, an_untimely_event_takes_no_other_with_it);
-    tcase_add_test(tc, a_tally_that_ran_out_of_time_hides_no_whole_one);
-    return run_cases("tallies", tc);
-}
+SUITE(.set_up = manager_open, .tear_down = manager_close);

@@ -212,7 +212,7 @@ static void ck_assert_refused_with(unsigned task, const char *why)
     ck_assert_uint_eq(status, 400);
 }
 
-START_TEST(a_task_has_credentials_of_its_role)
+TEST(a_task_has_credentials_of_its_role)
 {
     scope(text_free) char *key = NULL, *secret = NULL, *token = NULL, *first = NULL;
     scope(session_free) Sts__Session *session = NULL;
@@ -233,9 +233,8 @@ START_TEST(a_task_has_credentials_of_its_role)
     ck_assert_str_eq(session->name, id_of(7));
     ck_assert_str_eq(ask(7), first); /* They are kept. */
 }
-END_TEST
 
-START_TEST(who_has_none_is_told_why)
+TEST(who_has_none_is_told_why)
 {
     ck_assert_refused_with(8, "role is not there");
     put_role(TRUST("ec2.amazonaws.com"));
@@ -244,9 +243,8 @@ START_TEST(who_has_none_is_told_why)
     ck_assert_refused_with(7, "role is not there");
     ck_assert_refused_with(9, "no such task");
 }
-END_TEST
 
-START_TEST(other_workers_tasks_and_stopped_ones_have_none)
+TEST(other_workers_tasks_and_stopped_ones_have_none)
 {
     register_worker(2, "default", 4096, 4096, 1);
     identity.worker_id[31] = '2';
@@ -258,14 +256,13 @@ START_TEST(other_workers_tasks_and_stopped_ones_have_none)
     report(1, 7, STATE__TASK_STATE__TASK_STOPPED, 1, 2, "");
     ck_assert_refused_with(7, "no such task");
 }
-END_TEST
 
 static bool has_token(const char *token)
 {
     return strstr(ask(7), token) != NULL;
 }
 
-START_TEST(they_are_renewed_in_time_and_last_while_no_leader_answers)
+TEST(they_are_renewed_in_time_and_last_while_no_leader_answers)
 {
     short_lived = 1;
     ck_assert(has_token("token 1"));
@@ -276,16 +273,5 @@ START_TEST(they_are_renewed_in_time_and_last_while_no_leader_answers)
     ck_assert_uint_eq(status, 503);
     ck_assert_ptr_nonnull(strstr(buffer_text(&answer), "\"code\":\"CredentialsUninitialized\""));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("task_credentials");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_has_credentials_of_its_role);
-    tcase_add_test(tc, who_has_none_is_told_why);
-    tcase_add_test(tc, other_workers_tasks_and_stopped_ones_have_none);
-    tcase_add_test(tc, they_are_renewed_in_time_and_last_while_no_leader_answers);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

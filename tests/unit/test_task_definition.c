@@ -74,7 +74,7 @@ static const struct {
     {"999999999 GB", BAD, BAD},
 };
 
-START_TEST(sizes_are_units_or_words)
+TEST(sizes_are_units_or_words, .rows = ROWS(sizes))
 {
     uint32_t cpu = 7, memory = 7;
 
@@ -85,7 +85,6 @@ START_TEST(sizes_are_units_or_words)
                      sizes[_i].memory == BAD ? TASK_DEFINITION_MALFORMED : 0);
     ck_assert_int_eq(memory, sizes[_i].memory == BAD ? 7 : sizes[_i].memory);
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -112,7 +111,7 @@ static const struct {
      UINT32_MAX, 0},
 };
 
-START_TEST(a_task_takes_what_its_definition_says)
+TEST(a_task_takes_what_its_definition_says, .rows = ROWS(needs))
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec = spec_of(needs[_i].spec);
     uint32_t cpu = 7, memory = 7;
@@ -121,9 +120,8 @@ START_TEST(a_task_takes_what_its_definition_says)
     ck_assert_uint_eq(cpu, needs[_i].cpu);
     ck_assert_uint_eq(memory, needs[_i].memory);
 }
-END_TEST
 
-START_TEST(a_size_that_is_none_leaves_the_outputs_alone)
+TEST(a_size_that_is_none_leaves_the_outputs_alone)
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *cpu_bad = spec_of("{\"cpu\":\"abc\"}");
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *memory_bad = spec_of("{\"memory\":\"\"}");
@@ -134,7 +132,6 @@ START_TEST(a_size_that_is_none_leaves_the_outputs_alone)
     ck_assert_uint_eq(cpu, 7);
     ck_assert_uint_eq(memory, 7);
 }
-END_TEST
 
 #define PORTS                                                                                      \
     "\"containerDefinitions\":[{\"portMappings\":[{\"containerPort\":80},"                         \
@@ -154,7 +151,7 @@ static void ports_free(State__Port **ports, size_t count)
     free(ports);
 }
 
-START_TEST(on_a_bridge_only_a_given_host_port_is_fixed)
+TEST(on_a_bridge_only_a_given_host_port_is_fixed)
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *absent = spec_of("{" PORTS "}");
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *bridge =
@@ -170,9 +167,8 @@ START_TEST(on_a_bridge_only_a_given_host_port_is_fixed)
     ck_assert_uint_eq(count, 1);
     ports_free(ports, count);
 }
-END_TEST
 
-START_TEST(on_the_host_s_network_every_port_is_fixed)
+TEST(on_the_host_s_network_every_port_is_fixed)
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec =
         spec_of("{\"networkMode\":\"host\"," PORTS "}");
@@ -185,9 +181,8 @@ START_TEST(on_the_host_s_network_every_port_is_fixed)
     port_is(ports[2], 5353, true);
     ports_free(ports, count);
 }
-END_TEST
 
-START_TEST(at_an_address_of_the_task_s_own_no_port_is_the_machine_s)
+TEST(at_an_address_of_the_task_s_own_no_port_is_the_machine_s)
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec =
         spec_of("{\"networkMode\":\"awsvpc\"," PORTS "}");
@@ -196,9 +191,8 @@ START_TEST(at_an_address_of_the_task_s_own_no_port_is_the_machine_s)
     ck_assert_uint_eq(task_definition_host_ports(spec, &ports), 0);
     ck_assert_ptr_null(ports);
 }
-END_TEST
 
-START_TEST(ports_that_are_none_are_not_fixed)
+TEST(ports_that_are_none_are_not_fixed)
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec =
         spec_of("{\"networkMode\":\"host\",\"containerDefinitions\":[{\"portMappings\":[{},"
@@ -208,7 +202,6 @@ START_TEST(ports_that_are_none_are_not_fixed)
     ck_assert_uint_eq(task_definition_host_ports(spec, &ports), 0);
     ck_assert_ptr_null(ports);
 }
-END_TEST
 
 static const struct {
     const char *spec;
@@ -229,7 +222,7 @@ static const struct {
      "[\"CMD\",\"x\"],\"interval\":30,\"timeout\":2,\"retries\":3}}],"},
 };
 
-START_TEST(what_was_left_out_is_filled_in_and_nothing_else)
+TEST(what_was_left_out_is_filled_in_and_nothing_else, .rows = ROWS(defaults))
 {
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec = spec_of(defaults[_i].spec);
     scope(buffer_fini) struct buffer once = {0}, twice = {0};
@@ -243,7 +236,6 @@ START_TEST(what_was_left_out_is_filled_in_and_nothing_else)
     json_print(&spec->base, &twice);
     ck_assert_str_eq(buffer_text(&once), buffer_text(&twice));
 }
-END_TEST
 
 /* ---- by the piece */
 
@@ -269,7 +261,7 @@ static const struct {
     {"{'containerDefinitions':[{'resourceRequirements':[{'value':'1'}]}]}", NULL},
 };
 
-START_TEST(what_comes_by_the_piece_is_counted)
+TEST(what_comes_by_the_piece_is_counted, .rows = ROWS(pieces))
 {
     char json[512];
     scope(spec_free) Ecs__RegisterTaskDefinitionRequest *spec = NULL;
@@ -288,24 +280,4 @@ START_TEST(what_comes_by_the_piece_is_counted)
         buffer_append_format(&text, "%s=%u ", list[i]->name, list[i]->count);
     ck_assert_str_eq(buffer_text(&text), pieces[_i].resources ? pieces[_i].resources : "");
     quantities_free(list, count);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("task_definition");
-
-    tcase_add_loop_test(tc, sizes_are_units_or_words, 0, sizeof sizes / sizeof sizes[0]);
-    tcase_add_loop_test(tc, a_task_takes_what_its_definition_says, 0,
-                        sizeof needs / sizeof needs[0]);
-    tcase_add_test(tc, a_size_that_is_none_leaves_the_outputs_alone);
-    tcase_add_test(tc, on_a_bridge_only_a_given_host_port_is_fixed);
-    tcase_add_test(tc, on_the_host_s_network_every_port_is_fixed);
-    tcase_add_test(tc, at_an_address_of_the_task_s_own_no_port_is_the_machine_s);
-    tcase_add_test(tc, ports_that_are_none_are_not_fixed);
-    tcase_add_loop_test(tc, what_was_left_out_is_filled_in_and_nothing_else, 0,
-                        sizeof defaults / sizeof defaults[0]);
-    tcase_add_loop_test(tc, what_comes_by_the_piece_is_counted, 0,
-                        sizeof pieces / sizeof pieces[0]);
-    return run_cases("proto", tc);
 }

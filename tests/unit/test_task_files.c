@@ -60,7 +60,7 @@ static void count(void *context, const char *path)
     ++*(int *)context;
 }
 
-START_TEST(each_task_that_is_not_over_is_told)
+TEST(each_task_that_is_not_over_is_told)
 {
     char worker[64];
     int found = 0;
@@ -72,9 +72,8 @@ START_TEST(each_task_that_is_not_over_is_told)
     task_files_each(worker, count, &found);
     ck_assert_int_eq(found, 1);
 }
-END_TEST
 
-START_TEST(the_supervisor_is_who_holds_the_lock)
+TEST(the_supervisor_is_who_holds_the_lock)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     char task[96], file[128], byte;
@@ -101,9 +100,8 @@ START_TEST(the_supervisor_is_who_holds_the_lock)
     ck_assert_int_eq(waitpid(child, NULL, 0), child);
     ck_assert_int_eq(task_files_supervisor(task), 0);
 }
-END_TEST
 
-START_TEST(the_labs_place_is_what_is_set_first)
+TEST(the_labs_place_is_what_is_set_first)
 {
     char *place;
 
@@ -121,15 +119,5 @@ START_TEST(the_labs_place_is_what_is_set_first)
     unsetenv("HOME");
     ck_assert_ptr_null(task_files_lab_dir());
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("task_files");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, each_task_that_is_not_over_is_told);
-    tcase_add_test(tc, the_supervisor_is_who_holds_the_lock);
-    tcase_add_test(tc, the_labs_place_is_what_is_set_first);
-    return run_cases("cli", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

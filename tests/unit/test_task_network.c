@@ -24,7 +24,7 @@ static void set_up(void)
     network.awsvpc_configuration = &vpc;
 }
 
-START_TEST(a_subnet_is_named_after_its_zone)
+TEST(a_subnet_is_named_after_its_zone)
 {
     char *subnet = subnet_of_zone("eu-1a");
 
@@ -35,9 +35,8 @@ START_TEST(a_subnet_is_named_after_its_zone)
     ck_assert_ptr_null(subnet_zone("subnet-a] || true"));
     free(subnet);
 }
-END_TEST
 
-START_TEST(a_subnet_of_aws_is_one_that_cais_did_not_give)
+TEST(a_subnet_of_aws_is_one_that_cais_did_not_give)
 {
     ck_assert(subnet_is_of_aws("subnet-0a1b2c3d4e5f60718"));
     ck_assert(subnet_is_of_aws("subnet-1a2b3c4d"));
@@ -45,10 +44,9 @@ START_TEST(a_subnet_of_aws_is_one_that_cais_did_not_give)
     ck_assert(!subnet_is_of_aws("subnet-eu-1a2b3c4d"));
     ck_assert(!subnet_is_of_aws("subnet-" VPC_MADE_PREFIX "000000000001"));
 }
-END_TEST
 
 /* It is an AWS id as well, and yet names one zone. */
-START_TEST(a_subnet_has_an_id_of_awss_form)
+TEST(a_subnet_has_an_id_of_awss_form)
 {
     scope(text_free) char *id = subnet_id_of_zone("eu-1b");
 
@@ -57,9 +55,8 @@ START_TEST(a_subnet_has_an_id_of_awss_form)
     ck_assert(!subnet_is_of_zone(id, "eu-1a"));
     ck_assert(subnet_is_of_zone("subnet-eu-1a", "eu-1a"));
 }
-END_TEST
 
-START_TEST(a_network_is_for_tasks_with_an_address_and_only_for_them)
+TEST(a_network_is_for_tasks_with_an_address_and_only_for_them)
 {
     Ecs__NetworkConfiguration empty = ECS__NETWORK_CONFIGURATION__INIT;
 
@@ -70,7 +67,6 @@ START_TEST(a_network_is_for_tasks_with_an_address_and_only_for_them)
     ck_assert_ptr_nonnull(network_obstacle(&spec, &network));
     ck_assert_ptr_null(network_obstacle(&spec, &empty));
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -85,7 +81,7 @@ static const struct {
     {"bridge is usual", false, ECS__NETWORK_MODE__VALUE__bridge, 2},
 };
 
-START_TEST(a_task_takes_as_many_addresses_as_it_has_networks)
+TEST(a_task_takes_as_many_addresses_as_it_has_networks, .rows = ROWS(modes))
 {
     Ecs__ContainerDefinition plain = ECS__CONTAINER_DEFINITION__INIT, apart = plain;
     Ecs__ContainerDefinition *containers[] = {&plain, &apart, &plain};
@@ -98,7 +94,6 @@ START_TEST(a_task_takes_as_many_addresses_as_it_has_networks)
     ck_assert_msg(task_addresses(&spec) == modes[_i].addresses, "%s: %u", modes[_i].why,
                   task_addresses(&spec));
 }
-END_TEST
 
 /* The member-of constraint for these two subnets. Gives; NULL: there is none. */
 static char *constraint_of(const char *one, const char *other)
@@ -116,7 +111,7 @@ static char *constraint_of(const char *one, const char *other)
     return text;
 }
 
-START_TEST(subnets_bind_tasks_to_their_zones)
+TEST(subnets_bind_tasks_to_their_zones)
 {
     scope(text_free) char *id = subnet_id_of_zone("eu-1b");
     scope(text_free) char *by_names = constraint_of("subnet-eu-1a", "subnet-eu-1b");
@@ -131,9 +126,8 @@ START_TEST(subnets_bind_tasks_to_their_zones)
     ck_assert(!subnets_include(&network, "eu-1c"));
     ck_assert(subnets_include(NULL, "eu-1c"));
 }
-END_TEST
 
-START_TEST(what_users_have_made_needs_a_worker_that_knows_of_it)
+TEST(what_users_have_made_needs_a_worker_that_knows_of_it)
 {
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
     struct chosen_subnet subnet = {.name = "subnet-" VPC_MADE_PREFIX "000000000001",
@@ -151,20 +145,5 @@ START_TEST(what_users_have_made_needs_a_worker_that_knows_of_it)
         "(attribute:ecs.availability-zone in [eu-1a])");
     task_needs_fini(&wish);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("task_network");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, a_subnet_is_named_after_its_zone);
-    tcase_add_test(tc, a_subnet_of_aws_is_one_that_cais_did_not_give);
-    tcase_add_test(tc, a_subnet_has_an_id_of_awss_form);
-    tcase_add_test(tc, a_network_is_for_tasks_with_an_address_and_only_for_them);
-    tcase_add_loop_test(tc, a_task_takes_as_many_addresses_as_it_has_networks, 0,
-                        sizeof modes / sizeof *modes);
-    tcase_add_test(tc, subnets_bind_tasks_to_their_zones);
-    tcase_add_test(tc, what_users_have_made_needs_a_worker_that_knows_of_it);
-    return run_cases("task_network", tc);
-}
+SUITE(.set_up = set_up);

@@ -6,16 +6,15 @@
 
 enum { STOPPED = STATE__TASK_STATE__TASK_STOPPED };
 
-START_TEST(a_state_only_moves_right_and_may_skip)
+TEST(a_state_only_moves_right_and_may_skip)
 {
     for (int from = 0; from <= STOPPED; from++)
         for (int to = 0; to <= STOPPED; to++)
             ck_assert_int_eq(task_state_may_move((State__TaskState)from, (State__TaskState)to),
                              to > from);
 }
-END_TEST
 
-START_TEST(unknown_states_move_nowhere_and_have_no_name)
+TEST(unknown_states_move_nowhere_and_have_no_name)
 {
     static const int unknown[] = {-1, STOPPED + 1, 31, 32, 4711};
 
@@ -28,9 +27,8 @@ START_TEST(unknown_states_move_nowhere_and_have_no_name)
         ck_assert_ptr_null(task_state_name(state));
     }
 }
-END_TEST
 
-START_TEST(names_are_those_of_the_schema)
+TEST(names_are_those_of_the_schema)
 {
     const ProtobufCEnumDescriptor *type = &state__task_state__descriptor;
 
@@ -39,9 +37,8 @@ START_TEST(names_are_those_of_the_schema)
         ck_assert_str_eq(task_state_name((State__TaskState)type->values[i].value),
                          type->values[i].name + sizeof "TASK_" - 1);
 }
-END_TEST
 
-START_TEST(stop_codes_are_called_alike_in_both_enumerations)
+TEST(stop_codes_are_called_alike_in_both_enumerations)
 {
     const ProtobufCEnumDescriptor *ecs = &ecs__task_stop_code__value__descriptor;
 
@@ -53,9 +50,8 @@ START_TEST(stop_codes_are_called_alike_in_both_enumerations)
                          protobuf_c_enum_descriptor_get_value(ecs, (int)value)->name);
     }
 }
-END_TEST
 
-START_TEST(no_stop_code_is_no_value)
+TEST(no_stop_code_is_no_value)
 {
     Ecs__TaskStopCode__Value value = ECS__TASK_STOP_CODE__VALUE__UserInitiated;
 
@@ -64,17 +60,4 @@ START_TEST(no_stop_code_is_no_value)
     ck_assert(!stop_code_to_ecs((State__StopCode)-1, &value));
     ck_assert_int_eq(value, ECS__TASK_STOP_CODE__VALUE__UserInitiated);
     ck_assert_ptr_null(stop_code_name(STATE__STOP_CODE__STOP_NONE));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("task_state");
-
-    tcase_add_test(tc, a_state_only_moves_right_and_may_skip);
-    tcase_add_test(tc, unknown_states_move_nowhere_and_have_no_name);
-    tcase_add_test(tc, names_are_those_of_the_schema);
-    tcase_add_test(tc, stop_codes_are_called_alike_in_both_enumerations);
-    tcase_add_test(tc, no_stop_code_is_no_value);
-    return run_cases("proto", tc);
 }

@@ -8,6 +8,7 @@
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/user_namespace.h"
+#include "tests/unit/cases.h"
 #include "tests/unit/own_run.h"
 #include "tests/unit/worker_bench.h"
 
@@ -89,7 +90,7 @@ static void spec_free(Supervise__Spec *spec)
     supervise__spec__free_unpacked(spec, NULL);
 }
 
-START_TEST(tasks_have_users_of_their_own_unless_they_ask_for_the_machine)
+TEST(tasks_have_users_of_their_own_unless_they_ask_for_the_machine, .rows = ROWS(cases))
 {
     Supervise__Spec *spec = spec_new(cases[_i].definition);
     struct task_users users = {0};
@@ -102,9 +103,8 @@ START_TEST(tasks_have_users_of_their_own_unless_they_ask_for_the_machine)
     ck_assert_int_lt(access("/run/cais", F_OK), 0);
     spec_free(spec);
 }
-END_TEST
 
-START_TEST(a_worker_may_have_none)
+TEST(a_worker_may_have_none)
 {
     Supervise__Spec *spec = spec_new(TASK("'family':'f'"));
     struct task_users users;
@@ -114,7 +114,6 @@ START_TEST(a_worker_may_have_none)
     ck_assert_int_eq(users.space, 0);
     spec_free(spec);
 }
-END_TEST
 
 static void check_owner(const char *path, uid_t owner)
 {
@@ -124,7 +123,7 @@ static void check_owner(const char *path, uid_t owner)
     ck_assert_uint_eq(st.st_uid, owner);
 }
 
-START_TEST(files_have_the_same_owners_here_and_there)
+TEST(files_have_the_same_owners_here_and_there)
 {
     int space;
 
@@ -138,9 +137,8 @@ START_TEST(files_have_the_same_owners_here_and_there)
     check_owner("here", 5);
     close(space);
 }
-END_TEST
 
-START_TEST(files_of_high_ids_belong_to_users_that_nobody_is)
+TEST(files_of_high_ids_belong_to_users_that_nobody_is)
 {
     static const uint32_t high[] = {197609, 65536};
     int space;
@@ -157,7 +155,6 @@ START_TEST(files_of_high_ids_belong_to_users_that_nobody_is)
     check_owner("there", ID_RANGE_FIRST + 65519);
     close(space);
 }
-END_TEST
 
 /* As user 5 of the namespace, which has no rights. */
 static int listen_and_ping(void *context)
@@ -174,7 +171,7 @@ static int listen_and_ping(void *context)
     return status;
 }
 
-START_TEST(a_network_belongs_to_them_and_is_open_to_all_of_them)
+TEST(a_network_belongs_to_them_and_is_open_to_all_of_them)
 {
     struct stat one, other;
     int space, found;
@@ -190,41 +187,23 @@ START_TEST(a_network_belongs_to_them_and_is_open_to_all_of_them)
     close(space);
     close(found);
 }
-END_TEST
 
-START_TEST(a_worker_s_directory_that_cannot_map_ids_is_named)
+TEST(a_worker_s_directory_that_cannot_map_ids_is_named)
 {
     scope(text_free) char *why_not = task_users_impaired("/proc/not/there");
 
     ck_assert_str_eq(
         why_not, "the file system of /proc/not/there cannot map ids, as ext4, XFS and btrfs can");
 }
-END_TEST
 
-int main(void)
+static const char *why_skipped(void)
 {
-    Suite *suite = suite_create("task_users");
-    TCase *tcase = tcase_create("task_users");
-    SRunner *runner = srunner_create(suite);
-    scope(text_free) char *why_not =
-        geteuid() ? mem_string("only root may map ids") : task_users_impaired("/tmp");
-    int failed;
+    static char *why_not;
 
-    if (why_not) {
-        printf("skipped: %s\n", why_not);
-        return 77;
-    }
-    tcase_add_checked_fixture(tcase, set_up, NULL);
-    tcase_add_loop_test(tcase, tasks_have_users_of_their_own_unless_they_ask_for_the_machine, 0,
-                        sizeof cases / sizeof *cases);
-    tcase_add_test(tcase, a_worker_may_have_none);
-    tcase_add_test(tcase, files_have_the_same_owners_here_and_there);
-    tcase_add_test(tcase, files_of_high_ids_belong_to_users_that_nobody_is);
-    tcase_add_test(tcase, a_network_belongs_to_them_and_is_open_to_all_of_them);
-    tcase_add_test(tcase, a_worker_s_directory_that_cannot_map_ids_is_named);
-    suite_add_tcase(suite, tcase);
-    srunner_run_all(runner, CK_ENV);
-    failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
+    if (geteuid() != 0)
+        return "only root may map ids";
+    why_not = task_users_impaired("/tmp");
+    return why_not;
 }
+
+SUITE(.set_up = set_up, .skip = why_skipped);

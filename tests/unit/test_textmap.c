@@ -9,7 +9,7 @@
 enum { KEYS = 300, STEPS = 20000 };
 
 /* Against an array, with keys coming and going. */
-START_TEST(it_holds_what_was_added_and_not_removed)
+TEST(it_holds_what_was_added_and_not_removed)
 {
     static char keys[KEYS][8];
     int there[KEYS] = {0};
@@ -34,9 +34,8 @@ START_TEST(it_holds_what_was_added_and_not_removed)
     }
     textmap_fini(&map);
 }
-END_TEST
 
-START_TEST(an_empty_one_has_nothing)
+TEST(an_empty_one_has_nothing)
 {
     struct textmap map = {0};
 
@@ -46,14 +45,4 @@ START_TEST(an_empty_one_has_nothing)
     ck_assert_ptr_eq(textmap_get(&map, ""), &map);
     textmap_fini(&map);
     ck_assert_ptr_null(textmap_get(&map, ""));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("textmap");
-
-    tcase_add_test(tc, it_holds_what_was_added_and_not_removed);
-    tcase_add_test(tc, an_empty_one_has_nothing);
-    return run_cases("textmap", tc);
 }

@@ -19,7 +19,7 @@ static const char *const names[] = {
     "America/Nuuk",        "UTC",
 };
 
-START_TEST(offsets_are_those_of_the_c_library)
+TEST(offsets_are_those_of_the_c_library, .rows = ROWS(names))
 {
     scope(time_zone_free) struct time_zone *zone = time_zone_open(names[_i]);
     struct rng rng;
@@ -40,7 +40,6 @@ START_TEST(offsets_are_those_of_the_c_library)
             ck_assert_int_le(time_zone_instant(zone, at + there.tm_gmtoff), at);
     }
 }
-END_TEST
 
 static int64_t utc(int year, int month, int day, int hour, int minute)
 {
@@ -53,7 +52,7 @@ static int64_t utc(int year, int month, int day, int hour, int minute)
     return timegm(&date);
 }
 
-START_TEST(a_time_that_is_skipped_or_shown_twice_is_one_instant)
+TEST(a_time_that_is_skipped_or_shown_twice_is_one_instant)
 {
     scope(time_zone_free) struct time_zone *zone = time_zone_open("Europe/Berlin");
 
@@ -62,9 +61,8 @@ START_TEST(a_time_that_is_skipped_or_shown_twice_is_one_instant)
     ck_assert_int_eq(time_zone_instant(zone, utc(2027, 10, 31, 2, 30)), utc(2027, 10, 31, 0, 30));
     ck_assert_int_eq(time_zone_instant(zone, utc(2060, 7, 1, 12, 0)), utc(2060, 7, 1, 10, 0));
 }
-END_TEST
 
-START_TEST(names_lead_to_zones_alone)
+TEST(names_lead_to_zones_alone)
 {
     static const char *const others[] = {
         "Europe/Atlantis", "../../../etc/passwd", "/etc/localtime",  "Europe",
@@ -75,10 +73,9 @@ START_TEST(names_lead_to_zones_alone)
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         ck_assert_msg(time_zone_open(others[i]) == NULL, "%s", others[i]);
 }
-END_TEST
 
 /* Whatever is in a file, it is read or not. */
-START_TEST(damaged_files_are_refused_or_read)
+TEST(damaged_files_are_refused_or_read)
 {
     scope(buffer_fini) struct buffer file = {0};
     FILE *from = fopen("/usr/share/zoneinfo/Europe/Berlin", "rb");
@@ -104,16 +101,4 @@ START_TEST(damaged_files_are_refused_or_read)
         time_zone_free(zone);
         base[at] = before;
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *cases = tcase_create("time_zone");
-
-    tcase_add_loop_test(cases, offsets_are_those_of_the_c_library, 0, sizeof names / sizeof *names);
-    tcase_add_test(cases, a_time_that_is_skipped_or_shown_twice_is_one_instant);
-    tcase_add_test(cases, names_lead_to_zones_alone);
-    tcase_add_test(cases, damaged_files_are_refused_or_read);
-    return run_cases("time_zone", cases);
 }

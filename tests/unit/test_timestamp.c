@@ -32,7 +32,7 @@ static const struct {
     {"now", -1},
 };
 
-START_TEST(a_text_is_a_moment_or_none)
+TEST(a_text_is_a_moment_or_none, .rows = ROWS(rows))
 {
     int64_t ms = -1;
 
@@ -40,10 +40,9 @@ START_TEST(a_text_is_a_moment_or_none)
     if (rows[_i].ms >= 0)
         ck_assert_int_eq(ms, rows[_i].ms);
 }
-END_TEST
 
 /* Also on the last day of February, and in the last hour of the year 9999. */
-START_TEST(what_is_printed_is_read)
+TEST(what_is_printed_is_read)
 {
     for (int64_t ms = 0; ms < INT64_C(253402300800000); ms += INT64_C(12345678901)) {
         scope(buffer_fini) struct buffer text = {0};
@@ -53,14 +52,4 @@ START_TEST(what_is_printed_is_read)
         ck_assert(timestamp_read(buffer_text(&text), &again));
         ck_assert_int_eq(again, ms);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("timestamp");
-
-    tcase_add_loop_test(tc, a_text_is_a_moment_or_none, 0, (int)(sizeof rows / sizeof *rows));
-    tcase_add_test(tc, what_is_printed_is_read);
-    return run_cases("proto", tc);
 }

@@ -1,7 +1,7 @@
 /* Who is let in, by its certificate (tls_world.h). */
 #include "tests/unit/tls_world.h"
 
-START_TEST(two_managers_know_each_other)
+TEST(two_managers_know_each_other)
 {
     dial_as(near_identity, FAR_ID);
     ck_assert_int_eq(stream_write(near.stream, text("early")), 0);
@@ -16,7 +16,6 @@ START_TEST(two_managers_know_each_other)
     ck_assert_int_eq(stream_protocol(far.stream), TLS_PEER);
     ck_assert_int_eq(stream_protocol(near.stream), TLS_PEER);
 }
-END_TEST
 
 /* The one who dials is refused by the listener, which hears nothing of it; both are told why. */
 static void refused_by_listener(struct tls_identity *identity, const char *why)
@@ -31,7 +30,7 @@ static void refused_by_listener(struct tls_identity *identity, const char *why)
     tls_identity_free(identity);
 }
 
-START_TEST(another_authority_is_refused)
+TEST(another_authority_is_refused)
 {
     struct pki other;
     struct tls_identity *identity;
@@ -47,34 +46,30 @@ START_TEST(another_authority_is_refused)
     tls_identity_free(identity);
     pki_fini(&other);
 }
-END_TEST
 
-START_TEST(a_worker_is_refused_on_a_peer_link)
+TEST(a_worker_is_refused_on_a_peer_link)
 {
     refused_by_listener(identity_with(&pki, grant_of("one", IDENTITY_WORKER, NEAR_ID)),
                         "the certificate is of role worker, not manager");
 }
-END_TEST
 
-START_TEST(an_expired_certificate_is_refused)
+TEST(an_expired_certificate_is_refused)
 {
     struct authority_grant grant = grant_of("one", IDENTITY_MANAGER, NEAR_ID);
 
     grant.now_s -= AUTHORITY_LIFE_S + 60;
     refused_by_listener(identity_with(&pki, grant), "certificate has expired");
 }
-END_TEST
 
-START_TEST(a_certificate_of_the_future_is_refused)
+TEST(a_certificate_of_the_future_is_refused)
 {
     struct authority_grant grant = grant_of("one", IDENTITY_MANAGER, NEAR_ID);
 
     grant.now_s += AUTHORITY_BACKDATE_S + 60;
     refused_by_listener(identity_with(&pki, grant), "certificate is not yet valid");
 }
-END_TEST
 
-START_TEST(another_cluster_of_the_same_authority_is_refused)
+TEST(another_cluster_of_the_same_authority_is_refused)
 {
     struct tls_identity *other = identity_with(&pki, grant_of("two", IDENTITY_MANAGER, NEAR_ID));
 
@@ -85,9 +80,8 @@ START_TEST(another_cluster_of_the_same_authority_is_refused)
     ck_assert_int_eq(near.opened + far.opened, 0);
     tls_identity_free(other);
 }
-END_TEST
 
-START_TEST(who_answers_has_to_be_who_was_dialled)
+TEST(who_answers_has_to_be_who_was_dialled)
 {
     dial_as(near_identity, 0x33);
     loop_until(near.reason && far.reason);
@@ -97,9 +91,8 @@ START_TEST(who_answers_has_to_be_who_was_dialled)
     ck_assert_int_eq(near.opened + far.opened, 0);
     ck_assert_int_eq(far.reason, -EACCES); /* By the alert. */
 }
-END_TEST
 
-START_TEST(who_joins_knows_the_authority_by_its_digest)
+TEST(who_joins_knows_the_authority_by_its_digest)
 {
     uint8_t digest[IDENTITY_DIGEST_BYTES];
 
@@ -112,9 +105,8 @@ START_TEST(who_joins_knows_the_authority_by_its_digest)
     ck_assert_uint_eq(stream_identity(near.stream)->id, FAR_ID);
     ck_assert_str_eq(stream_identity(near.stream)->cluster, "one");
 }
-END_TEST
 
-START_TEST(who_joins_tells_nothing_to_another_authority)
+TEST(who_joins_tells_nothing_to_another_authority)
 {
     uint8_t digest[IDENTITY_DIGEST_BYTES];
 
@@ -128,9 +120,8 @@ START_TEST(who_joins_tells_nothing_to_another_authority)
     ck_assert_int_eq(far.opened, 0);
     ck_assert_uint_eq(far.got.len, 0);
 }
-END_TEST
 
-START_TEST(without_a_certificate_nobody_is_a_peer)
+TEST(without_a_certificate_nobody_is_a_peer)
 {
     uint8_t digest[IDENTITY_DIGEST_BYTES];
 
@@ -142,11 +133,10 @@ START_TEST(without_a_certificate_nobody_is_a_peer)
     ck_assert_int_eq(far.opened, 0);
     ck_assert_int_eq(near.reason, -EACCES);
 }
-END_TEST
 
 /* ---- renewal */
 
-START_TEST(a_renewed_certificate_leaves_open_connections_alone)
+TEST(a_renewed_certificate_leaves_open_connections_alone, .in = "bytes")
 {
     struct authority_grant grant = grant_of("one", IDENTITY_MANAGER, FAR_ID);
     struct end second = {0};
@@ -174,9 +164,8 @@ START_TEST(a_renewed_certificate_leaves_open_connections_alone)
     ck_assert_int_eq(stream_identity(near.stream)->not_after, grant.now_s + AUTHORITY_LIFE_S);
     node_files_fini(&node);
 }
-END_TEST
 
-START_TEST(files_that_do_not_belong_together_change_nothing)
+TEST(files_that_do_not_belong_together_change_nothing, .in = "bytes")
 {
     struct authority_grant grant = grant_of("one", IDENTITY_MANAGER, 0x44);
     struct tls_identity *none = NULL;
@@ -202,26 +191,6 @@ START_TEST(files_that_do_not_belong_together_change_nothing)
     node_files_fini(&b);
     pki_fini(&other);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("who");
-    TCase *more = tcase_create("bytes");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, two_managers_know_each_other);
-    tcase_add_test(tc, another_authority_is_refused);
-    tcase_add_test(tc, a_worker_is_refused_on_a_peer_link);
-    tcase_add_test(tc, an_expired_certificate_is_refused);
-    tcase_add_test(tc, a_certificate_of_the_future_is_refused);
-    tcase_add_test(tc, another_cluster_of_the_same_authority_is_refused);
-    tcase_add_test(tc, who_answers_has_to_be_who_was_dialled);
-    tcase_add_test(tc, who_joins_knows_the_authority_by_its_digest);
-    tcase_add_test(tc, who_joins_tells_nothing_to_another_authority);
-    tcase_add_test(tc, without_a_certificate_nobody_is_a_peer);
-    tcase_add_checked_fixture(more, set_up, tear_down);
-    tcase_add_test(more, a_renewed_certificate_leaves_open_connections_alone);
-    tcase_add_test(more, files_that_do_not_belong_together_change_nothing);
-    return run_cases("tls", tc, more);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("bytes", .set_up = set_up, .tear_down = tear_down);

@@ -1,7 +1,7 @@
 /* Bytes under TLS: in order, bounded, and to the end (tls_world.h). */
 #include "tests/unit/tls_world.h"
 
-START_TEST(bytes_arrive_both_ways_in_the_order_they_were_written)
+TEST(bytes_arrive_both_ways_in_the_order_they_were_written)
 {
     scope(buffer_fini) struct buffer all = {0};
 
@@ -19,9 +19,8 @@ START_TEST(bytes_arrive_both_ways_in_the_order_they_were_written)
     ck_assert_mem_eq(near.got.base, all.base, all.len);
     ck_assert_uint_eq(stream_queued(near.stream), 0);
 }
-END_TEST
 
-START_TEST(what_is_pushed_leaves_now)
+TEST(what_is_pushed_leaves_now)
 {
     connect_here();
     ck_assert_int_eq(stream_write(near.stream, text("now")), 0);
@@ -29,9 +28,8 @@ START_TEST(what_is_pushed_leaves_now)
     ck_assert_uint_eq(stream_queued(near.stream), 0);
     loop_until(far.got.len == 3);
 }
-END_TEST
 
-START_TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
+TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
 {
     static uint8_t block[1 << 20];
     int r = 0;
@@ -48,18 +46,16 @@ START_TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
     loop_until(stream_queued(far.stream) == 0); /* And once it reads, all of it arrives. */
     loop_until(near.got.len >= LIMIT_STREAM_QUEUED_BYTES - sizeof block);
 }
-END_TEST
 
-START_TEST(who_asks_is_called_once_the_handshake_is_done)
+TEST(who_asks_is_called_once_the_handshake_is_done)
 {
     dial_as(near_identity, FAR_ID);
     stream_ask(near.stream);
     loop_until(near.writable);
     ck_assert_int_eq(near.opened, 1);
 }
-END_TEST
 
-START_TEST(closing_sends_what_is_queued_and_says_goodbye)
+TEST(closing_sends_what_is_queued_and_says_goodbye)
 {
     connect_here();
     ck_assert_int_eq(stream_write(far.stream, text("goodbye")), 0);
@@ -68,9 +64,8 @@ START_TEST(closing_sends_what_is_queued_and_says_goodbye)
     ck_assert_int_eq(near.reason, STREAM_EOF);
     ck_assert_str_eq(buffer_text(&near.got), "goodbye");
 }
-END_TEST
 
-START_TEST(a_stream_may_be_closed_as_it_opens)
+TEST(a_stream_may_be_closed_as_it_opens)
 {
     near.closes_when_open = true;
     dial_as(near_identity, FAR_ID);
@@ -78,9 +73,8 @@ START_TEST(a_stream_may_be_closed_as_it_opens)
     ck_assert_int_eq(far.reason, STREAM_EOF);
     ck_assert_int_eq(near.reason, 0);
 }
-END_TEST
 
-START_TEST(closing_inside_the_handshake_calls_nothing_but_closed)
+TEST(closing_inside_the_handshake_calls_nothing_but_closed)
 {
     dial_as(near_identity, FAR_ID);
     loop_until(far.stream);
@@ -88,19 +82,5 @@ START_TEST(closing_inside_the_handshake_calls_nothing_but_closed)
     loop_until(near.closed && far.reason);
     ck_assert_int_eq(near.opened + near.reason, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("bytes");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, bytes_arrive_both_ways_in_the_order_they_were_written);
-    tcase_add_test(tc, what_is_pushed_leaves_now);
-    tcase_add_test(tc, a_peer_that_does_not_read_meets_the_bound_of_the_queue);
-    tcase_add_test(tc, who_asks_is_called_once_the_handshake_is_done);
-    tcase_add_test(tc, closing_sends_what_is_queued_and_says_goodbye);
-    tcase_add_test(tc, a_stream_may_be_closed_as_it_opens);
-    tcase_add_test(tc, closing_inside_the_handshake_calls_nothing_but_closed);
-    return run_cases("tls", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -80,7 +80,7 @@ static void change_subject(X509 *certificate, int nid, const char *value)
                      1);
 }
 
-START_TEST(a_subject_that_was_tampered_with_is_refused)
+TEST(a_subject_that_was_tampered_with_is_refused, .rows = ROWS(subjects))
 {
     scope(pkey_free) EVP_PKEY *authority = pem_private_key(bytes_of(&pki.ca_key));
     scope(x509_free) X509 *certificate = NULL;
@@ -102,10 +102,9 @@ START_TEST(a_subject_that_was_tampered_with_is_refused)
                  -EACCES, subjects[_i].error);
     node_files_fini(&node);
 }
-END_TEST
 
 /* What a certificate says is not asked at the newcomers' protocol, and gives nothing there. */
-START_TEST(a_certificate_is_not_looked_at_where_none_is_asked_for)
+TEST(a_certificate_is_not_looked_at_where_none_is_asked_for)
 {
     scope(x509_free) X509 *certificate = NULL;
     scope(pkey_free) EVP_PKEY *key = NULL;
@@ -126,31 +125,27 @@ START_TEST(a_certificate_is_not_looked_at_where_none_is_asked_for)
     uv_thread_join(&thread);
     node_files_fini(&node);
 }
-END_TEST
 
-START_TEST(an_older_tls_is_refused)
+TEST(an_older_tls_is_refused)
 {
     client_meets((struct client){.version = TLS1_2_VERSION,
                                  .alpn = "\x0b"
                                          "cais-join/1"},
                  -EPROTO, "unsupported protocol");
 }
-END_TEST
 
-START_TEST(an_unknown_protocol_is_refused)
+TEST(an_unknown_protocol_is_refused)
 {
     client_meets((struct client){.version = TLS1_3_VERSION, .alpn = "\x02h2"}, -EACCES,
                  "none of the protocols offered");
 }
-END_TEST
 
-START_TEST(no_protocol_is_refused)
+TEST(no_protocol_is_refused)
 {
     client_meets((struct client){.version = TLS1_3_VERSION}, -EACCES, "no certificate was shown");
 }
-END_TEST
 
-START_TEST(a_plain_client_is_refused)
+TEST(a_plain_client_is_refused)
 {
     int fd = raw_connect();
 
@@ -160,9 +155,8 @@ START_TEST(a_plain_client_is_refused)
     ck_assert_int_eq(far.opened, 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(garbage_is_refused)
+TEST(garbage_is_refused, .rows = 3)
 {
     static const uint8_t head[] = {0x16, 3, 1, 0x0b, 0xb0, 1}; /* As a handshake begins. */
     uint8_t garbage[3000];
@@ -177,9 +171,8 @@ START_TEST(garbage_is_refused)
     ck_assert_int_eq(far.opened, 0);
     close(fd);
 }
-END_TEST
 
-START_TEST(a_handshake_takes_no_longer_than_allowed)
+TEST(a_handshake_takes_no_longer_than_allowed)
 {
     int fd = raw_connect();
 
@@ -188,9 +181,8 @@ START_TEST(a_handshake_takes_no_longer_than_allowed)
     ck_assert_int_eq(far.reason, -ETIMEDOUT);
     close(fd);
 }
-END_TEST
 
-START_TEST(an_end_inside_the_handshake_is_told_at_once)
+TEST(an_end_inside_the_handshake_is_told_at_once)
 {
     int fd = raw_connect();
 
@@ -199,9 +191,8 @@ START_TEST(an_end_inside_the_handshake_is_told_at_once)
     loop_until(far.reason);
     ck_assert_int_eq(far.reason, STREAM_EOF);
 }
-END_TEST
 
-START_TEST(a_plain_server_is_refused)
+TEST(a_plain_server_is_refused)
 {
     listener_close(listener, NULL, NULL);
     far.echoes = true;
@@ -212,23 +203,5 @@ START_TEST(a_plain_server_is_refused)
     ck_assert_msg(near.reason == -EPROTO || near.reason == -EACCES, "%d", near.reason);
     ck_assert_int_eq(near.opened, 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("others");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_subject_that_was_tampered_with_is_refused, 0,
-                        sizeof subjects / sizeof *subjects);
-    tcase_add_test(tc, a_certificate_is_not_looked_at_where_none_is_asked_for);
-    tcase_add_test(tc, an_older_tls_is_refused);
-    tcase_add_test(tc, an_unknown_protocol_is_refused);
-    tcase_add_test(tc, no_protocol_is_refused);
-    tcase_add_test(tc, a_plain_client_is_refused);
-    tcase_add_loop_test(tc, garbage_is_refused, 0, 3);
-    tcase_add_test(tc, a_handshake_takes_no_longer_than_allowed);
-    tcase_add_test(tc, an_end_inside_the_handshake_is_told_at_once);
-    tcase_add_test(tc, a_plain_server_is_refused);
-    return run_cases("tls", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -55,24 +55,22 @@ static void dial(const struct tls_dial *tls)
     ck_assert_int_eq(stream_write(near.stream, text("hello")), 0);
 }
 
-START_TEST(a_worker_is_known_by_its_certificate)
+TEST(a_worker_is_known_by_its_certificate)
 {
     dial(&(struct tls_dial){.protocol = TLS_RPC, .identity = worker});
     loop_until(far.got.len == 5);
     ck_assert_str_eq(stream_identity(far.stream)->worker_id, PKI_WORKER);
     ck_assert_int_eq(stream_identity(near.stream)->role, IDENTITY_MANAGER);
 }
-END_TEST
 
-START_TEST(who_shows_none_is_nobody_and_may_speak)
+TEST(who_shows_none_is_nobody_and_may_speak)
 {
     dial(&(struct tls_dial){.protocol = TLS_RPC, .authority = digest});
     loop_until(far.got.len == 5);
     ck_assert_ptr_null(stream_identity(far.stream));
 }
-END_TEST
 
-START_TEST(a_worker_serves_no_worker)
+TEST(a_worker_serves_no_worker)
 {
     listener_close(listener, NULL, NULL);
     ends_listen((struct listener_config){.tls = worker, .is_rpc = true, .connections_max = 4});
@@ -81,9 +79,8 @@ START_TEST(a_worker_serves_no_worker)
     ck_assert_int_eq(near.reason, -EACCES);
     ck_assert_int_eq(near.opened, 0);
 }
-END_TEST
 
-START_TEST(managers_among_themselves_speak_elsewhere)
+TEST(managers_among_themselves_speak_elsewhere, .rows = 2)
 {
     static const enum tls_protocol others[] = {TLS_PEER, TLS_JOIN};
 
@@ -92,7 +89,6 @@ START_TEST(managers_among_themselves_speak_elsewhere)
     loop_until(near.reason != 0 && far.reason != 0);
     ck_assert_int_eq(near.opened + far.opened, 0);
 }
-END_TEST
 
 /* ---- passes */
 
@@ -119,7 +115,7 @@ static void dial_with(const struct tls_pass *pass)
     ck_assert_str_eq(stream_identity(far.stream)->key, tls_identity_self(worker)->key);
 }
 
-START_TEST(a_pass_stands_for_the_certificate)
+TEST(a_pass_stands_for_the_certificate)
 {
     struct identity identity = bearer(60);
     struct tls_pass pass;
@@ -129,7 +125,6 @@ START_TEST(a_pass_stands_for_the_certificate)
     ck_assert(is_by_pass());
     ck_assert_int_eq(stream_identity(far.stream)->not_after, identity.not_after);
 }
-END_TEST
 
 static const struct {
     const char *why;
@@ -140,7 +135,7 @@ static const struct {
     {"over", {"the key of the authority", 24}, 0},
 };
 
-START_TEST(one_that_is_not_known_is_passed_over)
+TEST(one_that_is_not_known_is_passed_over, .rows = 2)
 {
     struct identity identity = bearer(useless[_i].left_s);
     struct tls_pass pass;
@@ -149,10 +144,9 @@ START_TEST(one_that_is_not_known_is_passed_over)
     dial_with(&pass);
     ck_assert_msg(!is_by_pass(), "%s", useless[_i].why);
 }
-END_TEST
 
 /* Who knows a name, which travels in the clear, and not its key. */
-START_TEST(a_name_without_its_key_opens_nothing)
+TEST(a_name_without_its_key_opens_nothing)
 {
     struct identity identity = bearer(60);
     struct tls_pass pass;
@@ -163,7 +157,6 @@ START_TEST(a_name_without_its_key_opens_nothing)
     loop_until(near.reason != 0 && far.reason != 0);
     ck_assert_int_eq(near.opened + far.opened, 0);
 }
-END_TEST
 
 /* ---- crowds */
 
@@ -204,7 +197,7 @@ static void crowd_accepted(void *context, struct stream *stream)
     stream_own(stream, &owner);
 }
 
-START_TEST(of_a_crowd_some_are_served_and_the_others_told_to_come_again)
+TEST(of_a_crowd_some_are_served_and_the_others_told_to_come_again)
 {
     struct listener_config config = {.tls = manager,
                                      .is_rpc = true,
@@ -246,9 +239,8 @@ START_TEST(of_a_crowd_some_are_served_and_the_others_told_to_come_again)
     close(pipes[0]);
     close(pipes[1]);
 }
-END_TEST
 
-START_TEST(who_is_told_so_knows_it)
+TEST(who_is_told_so_knows_it)
 {
     struct tls *tls = tls_dial(&(struct tls_dial){.protocol = TLS_RPC, .identity = worker});
 
@@ -256,22 +248,5 @@ START_TEST(who_is_told_so_knows_it)
     ck_assert_str_eq(tls_reason(tls), "the other end has too much to do");
     tls_free(tls);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("tls_rpc");
-
-    tcase_set_timeout(tc, 30);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worker_is_known_by_its_certificate);
-    tcase_add_test(tc, who_shows_none_is_nobody_and_may_speak);
-    tcase_add_test(tc, a_worker_serves_no_worker);
-    tcase_add_loop_test(tc, managers_among_themselves_speak_elsewhere, 0, 2);
-    tcase_add_test(tc, a_pass_stands_for_the_certificate);
-    tcase_add_loop_test(tc, one_that_is_not_known_is_passed_over, 0, 2);
-    tcase_add_test(tc, a_name_without_its_key_opens_nothing);
-    tcase_add_test(tc, of_a_crowd_some_are_served_and_the_others_told_to_come_again);
-    tcase_add_test(tc, who_is_told_so_knows_it);
-    return run_cases("tls_rpc", tc);
-}
+SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);

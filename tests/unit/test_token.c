@@ -8,7 +8,7 @@
 #define CA     "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
 #define SECRET "0123456789abcdef0123456789abcdef"
 
-START_TEST(a_token_reads_as_it_was_written)
+TEST(a_token_reads_as_it_was_written)
 {
     static const char *const texts[] = {"CAIS1-manager-" CA "-00000001-" SECRET,
                                         "CAIS1-worker-" CA "-89abcdef-" SECRET};
@@ -26,9 +26,8 @@ START_TEST(a_token_reads_as_it_was_written)
     ck_assert_uint_eq(token.id, 0x89abcdef);
     ck_assert_str_eq(token_format(&token, text), texts[1]);
 }
-END_TEST
 
-START_TEST(what_is_not_exactly_a_token_is_none)
+TEST(what_is_not_exactly_a_token_is_none)
 {
     static const char *const texts[] = {
         "",
@@ -51,9 +50,8 @@ START_TEST(what_is_not_exactly_a_token_is_none)
         ck_assert_uint_eq(token.id, 7);
     }
 }
-END_TEST
 
-START_TEST(a_token_is_found_in_what_an_editor_has_saved)
+TEST(a_token_is_found_in_what_an_editor_has_saved)
 {
     char texts[][16] = {"token", "token\r\nmore", "\xef\xbb\xbftoken\r\n", "\n \ttoken "};
     char blank[] = "\xef\xbb\xbf\r\n";
@@ -61,15 +59,4 @@ START_TEST(a_token_is_found_in_what_an_editor_has_saved)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         ck_assert_str_eq(token_trim(texts[i]), "token");
     ck_assert_str_eq(token_trim(blank), "");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("token");
-
-    tcase_add_test(tc, a_token_reads_as_it_was_written);
-    tcase_add_test(tc, what_is_not_exactly_a_token_is_none);
-    tcase_add_test(tc, a_token_is_found_in_what_an_editor_has_saved);
-    return run_cases("token", tc);
 }

@@ -70,7 +70,7 @@ static unsigned count(void)
     return n;
 }
 
-START_TEST(a_token_lets_in_until_it_expires)
+TEST(a_token_lets_in_until_it_expires)
 {
     create_token(5, ROLE, HOUR_MS, false);
     ck_assert_done();
@@ -81,9 +81,8 @@ START_TEST(a_token_lets_in_until_it_expires)
     w.now_ms++;
     ck_assert_int_eq(check(5), TOKENS_EXPIRED);
 }
-END_TEST
 
-START_TEST(another_secret_id_or_role_lets_nobody_in)
+TEST(another_secret_id_or_role_lets_nobody_in)
 {
     create_token(5, ROLE, HOUR_MS, false);
     ck_assert_int_eq(check(6), TOKENS_UNKNOWN);
@@ -93,9 +92,8 @@ START_TEST(another_secret_id_or_role_lets_nobody_in)
                      TOKENS_UNKNOWN);
     ck_assert_str_eq(tokens_reason(TOKENS_UNKNOWN), "this token lets nobody in");
 }
-END_TEST
 
-START_TEST(a_revoked_token_lets_nobody_in)
+TEST(a_revoked_token_lets_nobody_in)
 {
     create_token(5, ROLE, HOUR_MS, false);
     create_token(6, ROLE, HOUR_MS, false);
@@ -108,9 +106,8 @@ START_TEST(a_revoked_token_lets_nobody_in)
     revoke_token(7);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "There is no token 00000007.");
 }
-END_TEST
 
-START_TEST(revoking_again_does_not_move_the_time)
+TEST(revoking_again_does_not_move_the_time)
 {
     State__JoinToken *token;
     uint64_t hash;
@@ -126,9 +123,8 @@ START_TEST(revoking_again_does_not_move_the_time)
     ck_assert_uint_eq(token->revoked_ms, w.now_ms - 1);
     state__join_token__free_unpacked(token, NULL);
 }
-END_TEST
 
-START_TEST(rotating_makes_one_and_revokes_all_older_ones_at_once)
+TEST(rotating_makes_one_and_revokes_all_older_ones_at_once)
 {
     create_token(5, ROLE, HOUR_MS, false);
     create_token(9, ROLE, HOUR_MS, false);
@@ -138,9 +134,8 @@ START_TEST(rotating_makes_one_and_revokes_all_older_ones_at_once)
     ck_assert_int_eq(check(9), TOKENS_REVOKED);
     ck_assert_int_eq(check(7), 0);
 }
-END_TEST
 
-START_TEST(what_is_no_token_is_refused)
+TEST(what_is_no_token_is_refused)
 {
     Command__CreateToken body = COMMAND__CREATE_TOKEN__INIT;
 
@@ -162,9 +157,8 @@ START_TEST(what_is_no_token_is_refused)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "A token has an id and a secret.");
 }
-END_TEST
 
-START_TEST(an_id_that_is_taken_is_refused_and_revokes_nothing)
+TEST(an_id_that_is_taken_is_refused_and_revokes_nothing)
 {
     create_token(5, ROLE, HOUR_MS, false);
     create_token(5, ROLE, HOUR_MS, true);
@@ -172,9 +166,8 @@ START_TEST(an_id_that_is_taken_is_refused_and_revokes_nothing)
                       "There is a token of this id already. Try again.");
     ck_assert_int_eq(check(5), 0);
 }
-END_TEST
 
-START_TEST(there_are_only_so_many)
+TEST(there_are_only_so_many)
 {
     for (uint32_t id = 1; id <= LIMIT_JOIN_TOKENS; id++)
         create_token(id, ROLE, HOUR_MS, false);
@@ -184,9 +177,8 @@ START_TEST(there_are_only_so_many)
     ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED);
     ck_assert_uint_eq(count(), LIMIT_JOIN_TOKENS);
 }
-END_TEST
 
-START_TEST(what_is_made_reads_back_and_lets_in)
+TEST(what_is_made_reads_back_and_lets_in)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     char secret[TOKEN_SECRET_TEXT], digest[TOKEN_DIGEST_TEXT], again[TOKEN_DIGEST_TEXT], id_text[9];
@@ -207,9 +199,8 @@ START_TEST(what_is_made_reads_back_and_lets_in)
     ck_assert_str_eq(again, digest);
     free(text);
 }
-END_TEST
 
-START_TEST(the_dead_are_forgotten_in_steps)
+TEST(the_dead_are_forgotten_in_steps)
 {
     create_token(1, ROLE, HOUR_MS, false);
     create_token(2, ROLE, HOUR_MS, false);
@@ -224,10 +215,5 @@ START_TEST(the_dead_are_forgotten_in_steps)
     ck_assert_uint_eq(count(), 1);
     ck_assert_int_eq(check(4), 0);
 }
-END_TEST
 
-RUN_TESTS("tokens", a_token_lets_in_until_it_expires, another_secret_id_or_role_lets_nobody_in,
-          a_revoked_token_lets_nobody_in, revoking_again_does_not_move_the_time,
-          rotating_makes_one_and_revokes_all_older_ones_at_once, what_is_no_token_is_refused,
-          an_id_that_is_taken_is_refused_and_revokes_nothing, there_are_only_so_many,
-          what_is_made_reads_back_and_lets_in, the_dead_are_forgotten_in_steps)
+SUITE(.set_up = world_open, .tear_down = world_close);

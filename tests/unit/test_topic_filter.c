@@ -93,7 +93,7 @@ static bool wants(const char *policy, const struct attribute *attribute)
     return filter_wants(policy, false, &message);
 }
 
-START_TEST(an_attribute_fits_as_the_documentation_says)
+TEST(an_attribute_fits_as_the_documentation_says, .rows = ROWS(by_attribute))
 {
     const struct attribute_case *row = &by_attribute[_i];
     scope(text_free) char *wanted = quoted(row->wanted);
@@ -104,7 +104,6 @@ START_TEST(an_attribute_fits_as_the_documentation_says)
     ck_assert_msg(wants(policy, &row->attribute) == row->fits, "%s and %s", policy,
                   row->attribute.value);
 }
-END_TEST
 
 /* ---- bodies */
 
@@ -128,7 +127,7 @@ static const struct body_case {
     {"{'store':[{'exists':false}]}", "['a']", false},
 };
 
-START_TEST(a_body_fits_by_its_members)
+TEST(a_body_fits_by_its_members, .rows = ROWS(by_body))
 {
     const struct body_case *row = &by_body[_i];
     scope(text_free) char *policy = quoted(row->policy), *body = quoted(row->body);
@@ -139,7 +138,6 @@ START_TEST(a_body_fits_by_its_members)
     ck_assert_msg(!why, "%s: %s", policy, why);
     ck_assert_msg(filter_wants(policy, true, &message) == row->fits, "%s and %s", policy, body);
 }
-END_TEST
 
 /* ---- what is refused */
 
@@ -167,22 +165,11 @@ static const struct refusal {
      "nested 10 times at most"},
 };
 
-START_TEST(a_policy_that_cannot_be_followed_is_refused)
+TEST(a_policy_that_cannot_be_followed_is_refused, .rows = ROWS(refused))
 {
     const struct refusal *row = &refused[_i];
     scope(text_free) char *policy = quoted(row->policy);
     scope(text_free) char *why = filter_problem(policy, row->of_body);
 
     ck_assert_msg(why && strstr(why, row->piece), "%s: %s", policy, why ? why : "taken");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("filter");
-
-    tcase_add_loop_test(tc, an_attribute_fits_as_the_documentation_says, 0, ROWS(by_attribute));
-    tcase_add_loop_test(tc, a_body_fits_by_its_members, 0, ROWS(by_body));
-    tcase_add_loop_test(tc, a_policy_that_cannot_be_followed_is_refused, 0, ROWS(refused));
-    return run_cases("topic_filter", tc);
 }

@@ -26,33 +26,30 @@ static uint32_t wanted(uint32_t desired)
     return track_wanted(&track, &rules, now_ms, desired);
 }
 
-START_TEST(a_load_above_the_target_brings_tasks_after_a_while)
+TEST(a_load_above_the_target_brings_tasks_after_a_while)
 {
     note(3, 2, 2); /* Two tasks at 100 %. */
     ck_assert_uint_eq(wanted(2), 2);
     note(1, 2, 2);
     ck_assert_uint_eq(wanted(2), 4);
 }
-END_TEST
 
-START_TEST(one_measurement_that_is_fine_begins_the_while_anew)
+TEST(one_measurement_that_is_fine_begins_the_while_anew)
 {
     note(3, 2, 2);
     note(1, 1, 2);
     note(3, 2, 2);
     ck_assert_uint_eq(wanted(2), 2);
 }
-END_TEST
 
-START_TEST(those_that_were_asked_for_and_do_not_run_yet_are_not_asked_for_again)
+TEST(those_that_were_asked_for_and_do_not_run_yet_are_not_asked_for_again)
 {
     note(4, 2, 2);
     ck_assert_uint_eq(wanted(4), 4);
     ck_assert_uint_eq(wanted(7), 7); /* Nor is anybody sent home for that. */
 }
-END_TEST
 
-START_TEST(what_is_needed_is_an_average_and_whole_tasks)
+TEST(what_is_needed_is_an_average_and_whole_tasks)
 {
     note(2, 2, 2);
     note(2, 1.5, 2);
@@ -61,60 +58,53 @@ START_TEST(what_is_needed_is_an_average_and_whole_tasks)
     note(4, 1.5, 2);
     ck_assert_uint_eq(wanted(2), 3); /* 3, and not 3.0000001. */
 }
-END_TEST
 
-START_TEST(a_low_load_sends_tasks_home_after_a_longer_while)
+TEST(a_low_load_sends_tasks_home_after_a_longer_while)
 {
     note(30, 0.5, 4);
     ck_assert_uint_eq(wanted(4), 4);
     note(1, 0.5, 4);
     ck_assert_uint_eq(wanted(4), 1);
 }
-END_TEST
 
-START_TEST(as_many_stay_as_were_needed_at_any_moment_of_it)
+TEST(as_many_stay_as_were_needed_at_any_moment_of_it)
 {
     note(15, 0.1, 4);
     note(1, 1.2, 4);
     note(15, 0.1, 4);
     ck_assert_uint_eq(wanted(4), 3);
 }
-END_TEST
 
-START_TEST(near_the_target_nothing_happens)
+TEST(near_the_target_nothing_happens)
 {
     note(100, 1.95, 4); /* 48.75 % */
     ck_assert_uint_eq(wanted(4), 4);
 }
-END_TEST
 
-START_TEST(an_idle_service_keeps_one_that_can_be_measured)
+TEST(an_idle_service_keeps_one_that_can_be_measured)
 {
     note(31, 0, 3);
     ck_assert_uint_eq(wanted(3), 1);
     ck_assert_uint_eq(wanted(0), 0); /* Nobody else's wish is changed. */
 }
-END_TEST
 
-START_TEST(a_load_that_falls_in_steps_sends_tasks_home_at_last)
+TEST(a_load_that_falls_in_steps_sends_tasks_home_at_last)
 {
     note(31, 0.85, 2); /* 1.7 tasks: two. */
     ck_assert_uint_eq(wanted(2), 2);
     note(60, 0.05, 2);
     ck_assert_uint_eq(wanted(2), 1);
 }
-END_TEST
 
-START_TEST(a_load_of_long_ago_brings_no_tasks)
+TEST(a_load_of_long_ago_brings_no_tasks)
 {
     note(360, 25, 10); /* No more than ten were allowed. */
     ck_assert_uint_eq(wanted(10), 50);
     note(8, 6, 10);
     ck_assert_uint_eq(wanted(10), 12);
 }
-END_TEST
 
-START_TEST(a_load_of_which_a_part_is_known_sends_nobody_home)
+TEST(a_load_of_which_a_part_is_known_sends_nobody_home)
 {
     note(30, 0.5, 4);
     now_ms += 10000;
@@ -123,9 +113,8 @@ START_TEST(a_load_of_which_a_part_is_known_sends_nobody_home)
     note(31, 0.5, 4);
     ck_assert_uint_eq(wanted(4), 1); /* And not by what was known of two. */
 }
-END_TEST
 
-START_TEST(what_was_forgotten_counts_for_nothing)
+TEST(what_was_forgotten_counts_for_nothing)
 {
     note(4, 2, 2);
     track_forget(&track);
@@ -134,24 +123,5 @@ START_TEST(what_was_forgotten_counts_for_nothing)
     note(3, 1e300, 1);
     ck_assert_uint_eq(wanted(2), INT32_MAX);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("track");
-
-    tcase_add_checked_fixture(tc, set_up, NULL);
-    tcase_add_test(tc, a_load_above_the_target_brings_tasks_after_a_while);
-    tcase_add_test(tc, one_measurement_that_is_fine_begins_the_while_anew);
-    tcase_add_test(tc, those_that_were_asked_for_and_do_not_run_yet_are_not_asked_for_again);
-    tcase_add_test(tc, what_is_needed_is_an_average_and_whole_tasks);
-    tcase_add_test(tc, a_low_load_sends_tasks_home_after_a_longer_while);
-    tcase_add_test(tc, as_many_stay_as_were_needed_at_any_moment_of_it);
-    tcase_add_test(tc, near_the_target_nothing_happens);
-    tcase_add_test(tc, an_idle_service_keeps_one_that_can_be_measured);
-    tcase_add_test(tc, a_load_that_falls_in_steps_sends_tasks_home_at_last);
-    tcase_add_test(tc, a_load_of_long_ago_brings_no_tasks);
-    tcase_add_test(tc, a_load_of_which_a_part_is_known_sends_nobody_home);
-    tcase_add_test(tc, what_was_forgotten_counts_for_nothing);
-    return run_cases("scheduler", tc);
-}
+SUITE(.set_up = set_up);

@@ -11,6 +11,7 @@
 
 #include "proto/base/mem.h"
 #include "server/worker/release.h"
+#include "tests/unit/cases.h"
 
 static char dir[] = "/tmp/test_tree.XXXXXX";
 
@@ -41,13 +42,12 @@ static void touch(const char *path)
     close(fd);
 }
 
-START_TEST(what_is_not_there_is_removed)
+TEST(what_is_not_there_is_removed)
 {
     ck_assert_int_eq(tree_remove("/tmp/test_tree/none"), 0);
 }
-END_TEST
 
-START_TEST(symbolic_links_are_not_followed)
+TEST(symbolic_links_are_not_followed)
 {
     scope(text_free) char *kept = make("kept"), *gone = make("gone");
     scope(text_free) char *file = mem_format("%s/file", kept), *link = mem_format("%s/link", gone);
@@ -58,10 +58,9 @@ START_TEST(symbolic_links_are_not_followed)
     ck_assert_int_eq(access(gone, F_OK), -1);
     ck_assert_int_eq(access(file, F_OK), 0);
 }
-END_TEST
 
 /* The system takes paths of 4096 bytes. */
-START_TEST(no_tree_is_too_deep)
+TEST(no_tree_is_too_deep)
 {
     scope(text_free) char *top = make("top");
     int at = open(top, O_RDONLY | O_DIRECTORY);
@@ -81,10 +80,9 @@ START_TEST(no_tree_is_too_deep)
     ck_assert_int_eq(tree_remove(top), 0);
     ck_assert_int_eq(access(top, F_OK), -1);
 }
-END_TEST
 
 /* A bind mount has the same device number as what it hides. */
-START_TEST(what_is_mounted_is_left_alone)
+TEST(what_is_mounted_is_left_alone)
 {
     scope(text_free) char *volume = make("volume"), *top = make("top"), *on = make("top/on");
     scope(text_free) char *file = mem_format("%s/file", volume);
@@ -98,23 +96,5 @@ START_TEST(what_is_mounted_is_left_alone)
     ck_assert_int_eq(access(file, F_OK), 0);
     ck_assert_int_eq(umount(on), 0);
 }
-END_TEST
 
-int main(void)
-{
-    Suite *suite = suite_create("tree");
-    TCase *tc = tcase_create("tree");
-    SRunner *runner;
-
-    tcase_add_checked_fixture(tc, setup, teardown);
-    tcase_add_test(tc, what_is_not_there_is_removed);
-    tcase_add_test(tc, symbolic_links_are_not_followed);
-    tcase_add_test(tc, no_tree_is_too_deep);
-    tcase_add_test(tc, what_is_mounted_is_left_alone);
-    suite_add_tcase(suite, tc);
-    runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed != 0;
-}
+SUITE(.set_up = setup, .tear_down = teardown);

@@ -34,7 +34,7 @@ static const struct {
      {.stop = 1}},
 };
 
-START_TEST(how_many_follows_from_what_is_known)
+TEST(how_many_follows_from_what_is_known, .rows = ROWS(cases))
 {
     struct unhealthy_next next;
 
@@ -42,7 +42,6 @@ START_TEST(how_many_follows_from_what_is_known)
     ck_assert_msg(next.replace == cases[_i].next.replace && next.stop == cases[_i].next.stop,
                   "%s: %u, %u", cases[_i].why, next.replace, next.stop);
 }
-END_TEST
 
 /* ---- in a cluster */
 
@@ -63,7 +62,7 @@ static void judge_new(bool healthy)
             world_judge(&world, &world.tasks[i], healthy);
 }
 
-START_TEST(a_rollout_is_complete_when_load_balancers_say_so)
+TEST(a_rollout_is_complete_when_load_balancers_say_so)
 {
     struct world_service *service = balanced(3);
 
@@ -73,9 +72,8 @@ START_TEST(a_rollout_is_complete_when_load_balancers_say_so)
     world_settle(&world);
     ck_assert(service->steady);
 }
-END_TEST
 
-START_TEST(an_unhealthy_task_is_replaced_first_and_stopped_then)
+TEST(an_unhealthy_task_is_replaced_first_and_stopped_then)
 {
     struct world_service *service = balanced(3);
 
@@ -93,10 +91,9 @@ START_TEST(an_unhealthy_task_is_replaced_first_and_stopped_then)
     ck_assert_uint_eq(world_running(&world, service), 3);
     ck_assert(service->steady);
 }
-END_TEST
 
 /* All are unhealthy, and so are those that come in their place. */
-START_TEST(a_common_cause_ends_a_tenth_at_a_time)
+TEST(a_common_cause_ends_a_tenth_at_a_time)
 {
     struct world_service *service = balanced(30);
 
@@ -115,9 +112,8 @@ START_TEST(a_common_cause_ends_a_tenth_at_a_time)
     for (size_t i = 0; i < 30; i++) /* Each had its turn. */
         ck_assert_int_eq(world.tasks[i].phase, VIEW_TASK_STOPPED);
 }
-END_TEST
 
-START_TEST(nothing_is_replaced_in_the_grace_period)
+TEST(nothing_is_replaced_in_the_grace_period)
 {
     struct world_service *service = balanced(3);
 
@@ -131,9 +127,8 @@ START_TEST(nothing_is_replaced_in_the_grace_period)
     world_pass(&world, 10000);
     ck_assert_uint_eq(world.started, 4);
 }
-END_TEST
 
-START_TEST(without_room_for_another_one_it_is_stopped_first)
+TEST(without_room_for_another_one_it_is_stopped_first)
 {
     struct world_service *service = balanced(4);
 
@@ -149,9 +144,8 @@ START_TEST(without_room_for_another_one_it_is_stopped_first)
     ck_assert_uint_eq(world.started, 5);
     ck_assert_uint_eq(world_running(&world, service), 4);
 }
-END_TEST
 
-START_TEST(a_daemon_is_replaced_where_it_is)
+TEST(a_daemon_is_replaced_where_it_is)
 {
     struct world_service *service = balanced(0);
 
@@ -169,7 +163,6 @@ START_TEST(a_daemon_is_replaced_where_it_is)
     ck_assert_uint_eq(world.tasks[6].worker_seq, world.tasks[2].worker_seq);
     ck_assert_int_eq(world.tasks[2].phase, VIEW_TASK_STOPPED);
 }
-END_TEST
 
 static void set_up(void)
 {
@@ -181,18 +174,4 @@ static void tear_down(void)
     world_fini(&world);
 }
 
-int main(void)
-{
-    TCase *tc = tcase_create("unhealthy");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, how_many_follows_from_what_is_known, 0,
-                        (int)(sizeof cases / sizeof *cases));
-    tcase_add_test(tc, a_rollout_is_complete_when_load_balancers_say_so);
-    tcase_add_test(tc, an_unhealthy_task_is_replaced_first_and_stopped_then);
-    tcase_add_test(tc, a_common_cause_ends_a_tenth_at_a_time);
-    tcase_add_test(tc, nothing_is_replaced_in_the_grace_period);
-    tcase_add_test(tc, without_room_for_another_one_it_is_stopped_first);
-    tcase_add_test(tc, a_daemon_is_replaced_where_it_is);
-    return run_cases("scheduler", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -26,7 +26,7 @@ static void zip(size_t len)
     buffer_clear(&text);
 }
 
-START_TEST(what_was_zipped_comes_back)
+TEST(what_was_zipped_comes_back)
 {
     static const size_t lengths[] = {0, 1, 16384, 16385, MOST};
 
@@ -39,9 +39,8 @@ START_TEST(what_was_zipped_comes_back)
     }
     buffer_fini(&text);
 }
-END_TEST
 
-START_TEST(more_than_is_allowed_is_never_unpacked)
+TEST(more_than_is_allowed_is_never_unpacked)
 {
     zip(MOST + 1);
     ck_assert_int_eq(unzip((struct bytes){zipped, zipped_len}, MOST, &text), UNZIP_TOO_LARGE);
@@ -50,9 +49,8 @@ START_TEST(more_than_is_allowed_is_never_unpacked)
     ck_assert_uint_eq(text.len, 0);
     buffer_fini(&text);
 }
-END_TEST
 
-START_TEST(what_is_cut_off_wrong_or_goes_on_is_refused)
+TEST(what_is_cut_off_wrong_or_goes_on_is_refused)
 {
     zip(500);
     for (size_t len = 0; len < zipped_len; len++)
@@ -63,15 +61,4 @@ START_TEST(what_is_cut_off_wrong_or_goes_on_is_refused)
     ck_assert_int_eq(unzip((struct bytes){"{}", 2}, MOST, &text), UNZIP_MALFORMED);
     ck_assert_uint_eq(text.len, 0);
     buffer_fini(&text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("unzip");
-
-    tcase_add_test(tc, what_was_zipped_comes_back);
-    tcase_add_test(tc, more_than_is_allowed_is_never_unpacked);
-    tcase_add_test(tc, what_is_cut_off_wrong_or_goes_on_is_refused);
-    return run_cases("manager", tc);
 }

@@ -14,7 +14,7 @@ enum { LARGE = 48 << 20, PIECE = 1 << 20, SILENCE_MS = 60000, IDLE_S = 60 };
 
 static char head[HEAD_CHARS], text[256];
 
-START_TEST(a_request_goes_on_and_its_answer_comes_back)
+TEST(a_request_goes_on_and_its_answer_comes_back, .in = "passing")
 {
     int client, server;
 
@@ -47,7 +47,6 @@ START_TEST(a_request_goes_on_and_its_answer_comes_back)
     close(server);
     close_world();
 }
-END_TEST
 
 /* Answers that have no body, or say nothing of its length, or are no answer for us to follow. */
 static const struct {
@@ -68,7 +67,7 @@ static const struct {
     {false, "GET", OK "Content-Length: 0\r\n\r\n", "\r\nContent-Length: 0\r\n", ""},
 };
 
-START_TEST(an_answer_may_have_any_form)
+TEST(an_answer_may_have_any_form, .in = "passing", .rows = ROWS(answers))
 {
     int client, server;
 
@@ -98,7 +97,6 @@ START_TEST(an_answer_may_have_any_form)
     close(server);
     close_world();
 }
-END_TEST
 
 /* ---- flow */
 
@@ -170,7 +168,7 @@ static void hear_large(int fd)
     free(piece);
 }
 
-START_TEST(a_large_body_waits_for_a_slow_server)
+TEST(a_large_body_waits_for_a_slow_server, .in = "passing")
 {
     int client, server;
     pthread_t sender;
@@ -195,9 +193,8 @@ START_TEST(a_large_body_waits_for_a_slow_server)
     close(server);
     close_world();
 }
-END_TEST
 
-START_TEST(a_large_answer_waits_for_a_slow_client)
+TEST(a_large_answer_waits_for_a_slow_client, .in = "passing")
 {
     int client, server;
     pthread_t sender;
@@ -221,9 +218,8 @@ START_TEST(a_large_answer_waits_for_a_slow_client)
     close(server);
     close_world();
 }
-END_TEST
 
-START_TEST(a_body_of_unknown_length_goes_on_in_chunks)
+TEST(a_body_of_unknown_length_goes_on_in_chunks, .in = "passing")
 {
     int client, server;
 
@@ -243,11 +239,10 @@ START_TEST(a_body_of_unknown_length_goes_on_in_chunks)
     close(server);
     close_world();
 }
-END_TEST
 
 /* ---- ends */
 
-START_TEST(a_server_that_breaks_off_ends_the_client)
+TEST(a_server_that_breaks_off_ends_the_client)
 {
     int client, server;
 
@@ -264,9 +259,8 @@ START_TEST(a_server_that_breaks_off_ends_the_client)
     close(client);
     close_world();
 }
-END_TEST
 
-START_TEST(a_client_that_goes_away_ends_the_server)
+TEST(a_client_that_goes_away_ends_the_server)
 {
     int client, server;
 
@@ -281,7 +275,6 @@ START_TEST(a_client_that_goes_away_ends_the_server)
     close(server);
     close_world();
 }
-END_TEST
 
 /* Wait until libcurl has the head of the only answer. */
 static void await_answer(void)
@@ -299,7 +292,7 @@ static void await_answer(void)
 }
 
 /* The server has answered already, but still waits for the rest of the body. */
-START_TEST(a_client_that_goes_away_in_its_body_ends_the_server)
+TEST(a_client_that_goes_away_in_its_body_ends_the_server)
 {
     int client, server;
 
@@ -316,9 +309,8 @@ START_TEST(a_client_that_goes_away_in_its_body_ends_the_server)
     close(server);
     close_world();
 }
-END_TEST
 
-START_TEST(a_client_that_stands_still_ends_the_server)
+TEST(a_client_that_stands_still_ends_the_server)
 {
     int client, server;
 
@@ -333,7 +325,6 @@ START_TEST(a_client_that_stands_still_ends_the_server)
     close(server);
     close_world();
 }
-END_TEST
 
 static void expect_refusal(int client, const char *why)
 {
@@ -347,7 +338,7 @@ static void expect_refusal(int client, const char *why)
     ck_assert_msg(strstr(text, why) != NULL, "%s", text);
 }
 
-START_TEST(a_server_that_stands_still_is_given_up)
+TEST(a_server_that_stands_still_is_given_up)
 {
     int client, server;
 
@@ -361,9 +352,8 @@ START_TEST(a_server_that_stands_still_is_given_up)
     close(server);
     close_world();
 }
-END_TEST
 
-START_TEST(a_slow_client_is_not_the_server_s_fault)
+TEST(a_slow_client_is_not_the_server_s_fault)
 {
     int client, server;
 
@@ -384,7 +374,6 @@ START_TEST(a_slow_client_is_not_the_server_s_fault)
     close(server);
     close_world();
 }
-END_TEST
 
 /* Nobody listens there, or it is nothing that may be asked. */
 static const struct {
@@ -396,7 +385,7 @@ static const struct {
     {"gopher://127.0.0.1/", "rotocol"},
 };
 
-START_TEST(a_server_that_is_not_there_is_named)
+TEST(a_server_that_is_not_there_is_named, .rows = ROWS(unreachable))
 {
     scope(text_free) char *closed = mem_format("http://127.0.0.1:%u/", free_port(INADDR_LOOPBACK));
     int client;
@@ -409,9 +398,8 @@ START_TEST(a_server_that_is_not_there_is_named)
     close(client);
     close_world();
 }
-END_TEST
 
-START_TEST(no_proxy_of_the_environment_is_asked)
+TEST(no_proxy_of_the_environment_is_asked, .in = "passing")
 {
     int client, server;
 
@@ -429,9 +417,8 @@ START_TEST(no_proxy_of_the_environment_is_asked)
     close(server);
     close_world();
 }
-END_TEST
 
-START_TEST(a_server_that_refuses_early_is_heard)
+TEST(a_server_that_refuses_early_is_heard)
 {
     int client, server;
     pthread_t sender;
@@ -452,10 +439,9 @@ START_TEST(a_server_that_refuses_early_is_heard)
     close(server);
     close_world();
 }
-END_TEST
 
 /* Clients that wait for a head, for room and for a body: their daemon could not be stopped else. */
-START_TEST(stopping_cuts_off_who_waits)
+TEST(stopping_cuts_off_who_waits)
 {
     int clients[3], servers[3];
     pthread_t sender;
@@ -482,10 +468,9 @@ START_TEST(stopping_cuts_off_who_waits)
         close(clients[i]);
     }
 }
-END_TEST
 
 /* Nobody looks at relays any more, so none may ask for that: it would be freed on the list. */
-START_TEST(who_reads_on_after_the_stop_leaves_nothing_behind)
+TEST(who_reads_on_after_the_stop_leaves_nothing_behind)
 {
     int client, server;
     pthread_t sender;
@@ -507,27 +492,5 @@ START_TEST(who_reads_on_after_the_stop_leaves_nothing_behind)
     close(server);
     close_world();
 }
-END_TEST
 
-int main(void)
-{
-    TCase *passing = tcase_create("passing"), *ends = tcase_create("ends");
-
-    tcase_add_test(passing, a_request_goes_on_and_its_answer_comes_back);
-    tcase_add_loop_test(passing, an_answer_may_have_any_form, 0, ROWS(answers));
-    tcase_add_test(passing, a_large_body_waits_for_a_slow_server);
-    tcase_add_test(passing, a_large_answer_waits_for_a_slow_client);
-    tcase_add_test(passing, a_body_of_unknown_length_goes_on_in_chunks);
-    tcase_add_test(passing, no_proxy_of_the_environment_is_asked);
-    tcase_add_test(ends, a_server_that_breaks_off_ends_the_client);
-    tcase_add_test(ends, a_client_that_goes_away_ends_the_server);
-    tcase_add_test(ends, a_client_that_goes_away_in_its_body_ends_the_server);
-    tcase_add_test(ends, a_client_that_stands_still_ends_the_server);
-    tcase_add_test(ends, a_server_that_stands_still_is_given_up);
-    tcase_add_test(ends, a_slow_client_is_not_the_server_s_fault);
-    tcase_add_loop_test(ends, a_server_that_is_not_there_is_named, 0, ROWS(unreachable));
-    tcase_add_test(ends, a_server_that_refuses_early_is_heard);
-    tcase_add_test(ends, stopping_cuts_off_who_waits);
-    tcase_add_test(ends, who_reads_on_after_the_stop_leaves_nothing_behind);
-    return run_cases("upstream", passing, ends);
-}
+CASE("passing");

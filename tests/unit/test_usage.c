@@ -55,7 +55,7 @@ static void tear_down(void)
     }
 }
 
-START_TEST(processes_count_for_the_container_they_are_in)
+TEST(processes_count_for_the_container_they_are_in)
 {
     struct usage items[2];
 
@@ -73,9 +73,8 @@ START_TEST(processes_count_for_the_container_they_are_in)
     ck_assert_uint_lt(items[1].memory, items[0].memory);
     ck_assert_uint_lt(items[1].cpu_ms, items[0].cpu_ms);
 }
-END_TEST
 
-START_TEST(one_that_is_gone_uses_nothing)
+TEST(one_that_is_gone_uses_nothing)
 {
     struct usage item = {.root = 0};
 
@@ -86,17 +85,15 @@ START_TEST(one_that_is_gone_uses_nothing)
     usage_measure(&item, 1);
     ck_assert_uint_eq(item.memory, 0);
 }
-END_TEST
 
-START_TEST(the_machines_network_is_nobodys)
+TEST(the_machines_network_is_nobodys)
 {
     struct usage_network network;
 
     ck_assert(!usage_network(pids[0], &network));
 }
-END_TEST
 
-START_TEST(our_own_stress_counts_for_its_container)
+TEST(our_own_stress_counts_for_its_container)
 {
     struct usage item = {0};
     pid_t stress = fork();
@@ -114,16 +111,5 @@ START_TEST(our_own_stress_counts_for_its_container)
     waitpid(stress, NULL, 0);
     ck_assert_uint_gt(item.memory, MEMORY);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("usage");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, processes_count_for_the_container_they_are_in);
-    tcase_add_test(tc, our_own_stress_counts_for_its_container);
-    tcase_add_test(tc, one_that_is_gone_uses_nothing);
-    tcase_add_test(tc, the_machines_network_is_nobodys);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

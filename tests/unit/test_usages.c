@@ -37,7 +37,7 @@ static Ask__Usages *ask(const char *service, Ask__Top__By by, uint32_t most, uin
     return out;
 }
 
-START_TEST(rates_are_of_the_time_between_two_reports)
+TEST(rates_are_of_the_time_between_two_reports)
 {
     Ask__Usages *found = ask("", ASK__TOP__BY__CPU, 0, 3500);
     const Ask__UsageLine *first = found->lines[0];
@@ -53,9 +53,8 @@ START_TEST(rates_are_of_the_time_between_two_reports)
     ck_assert_uint_eq(found->total->cpu, 550);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
-START_TEST(a_container_has_a_line_of_its_own)
+TEST(a_container_has_a_line_of_its_own)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Top top = ASK__TOP__INIT;
@@ -70,9 +69,8 @@ START_TEST(a_container_has_a_line_of_its_own)
     ck_assert_uint_eq(found->total->sent, 2000);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
-START_TEST(workers_with_tasks_that_told_nothing_are_counted)
+TEST(workers_with_tasks_that_told_nothing_are_counted)
 {
     Ask__Usages *found;
 
@@ -88,7 +86,6 @@ START_TEST(workers_with_tasks_that_told_nothing_are_counted)
     ck_assert_uint_eq(found->silent, 1);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
 static const struct {
     const char *why, *service;
@@ -106,7 +103,7 @@ static const struct {
     {"told too long ago", "", ASK__TOP__BY__CPU, 0, 3000 + USAGES_FRESH_MS, 0, 0},
 };
 
-START_TEST(who_uses_most_is_first)
+TEST(who_uses_most_is_first, .rows = ROWS(cases))
 {
     Ask__Usages *found = ask(cases[_i].service, cases[_i].by, cases[_i].most, cases[_i].now_ms);
 
@@ -116,9 +113,8 @@ START_TEST(who_uses_most_is_first)
                       cases[_i].why);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
-START_TEST(metrics_are_of_groups)
+TEST(metrics_are_of_groups)
 {
     scope(buffer_fini) struct buffer text = {0};
 
@@ -138,9 +134,8 @@ START_TEST(metrics_are_of_groups)
     usages_metrics(usages, 3000 + USAGES_FRESH_MS, &text);
     ck_assert_uint_eq(text.len, 0);
 }
-END_TEST
 
-START_TEST(workers_that_are_gone_are_forgotten)
+TEST(workers_that_are_gone_are_forgotten)
 {
     char id[33];
     Ask__Usages *found;
@@ -158,9 +153,8 @@ START_TEST(workers_that_are_gone_are_forgotten)
     ck_assert_uint_eq(found->workers, 0);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
-START_TEST(what_is_no_report_counts_for_nothing)
+TEST(what_is_no_report_counts_for_nothing)
 {
     Ask__Usages *found;
 
@@ -170,19 +164,5 @@ START_TEST(what_is_no_report_counts_for_nothing)
     ck_assert_uint_eq(found->n_lines, 0);
     ask__usages__free_unpacked(found, NULL);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("usages");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, rates_are_of_the_time_between_two_reports);
-    tcase_add_test(tc, workers_with_tasks_that_told_nothing_are_counted);
-    tcase_add_test(tc, a_container_has_a_line_of_its_own);
-    tcase_add_loop_test(tc, who_uses_most_is_first, 0, sizeof cases / sizeof *cases);
-    tcase_add_test(tc, metrics_are_of_groups);
-    tcase_add_test(tc, workers_that_are_gone_are_forgotten);
-    tcase_add_test(tc, what_is_no_report_counts_for_nothing);
-    return run_cases("manager", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -61,11 +61,10 @@ static void mount_layers(const char *layers)
     buffer_fini(&options);
 }
 
-START_TEST(it_is_not_the_initial_one)
+TEST(it_is_not_the_initial_one)
 {
     ck_assert(!user_space_is_initial());
 }
-END_TEST
 
 static int read_range(void *context)
 {
@@ -76,7 +75,7 @@ static int read_range(void *context)
     return fclose(file);
 }
 
-START_TEST(all_groups_that_there_are_may_ping)
+TEST(all_groups_that_there_are_may_ping)
 {
     unsigned range[] = {1, 1};
 
@@ -86,9 +85,8 @@ START_TEST(all_groups_that_there_are_may_ping)
     ck_assert_uint_eq(range[1], 0);
     ck_assert_int_eq(space_end(scratch_path("network")), 0);
 }
-END_TEST
 
-START_TEST(a_directory_of_an_image_is_removed_and_made_again)
+TEST(a_directory_of_an_image_is_removed_and_made_again)
 {
     make("image");
     make("image/cache");
@@ -100,9 +98,8 @@ START_TEST(a_directory_of_an_image_is_removed_and_made_again)
     ck_assert_int_eq(access("root/cache/old", F_OK), -1);
     ck_assert_int_eq(umount("root"), 0);
 }
-END_TEST
 
-START_TEST(a_layer_hides_what_is_below)
+TEST(a_layer_hides_what_is_below)
 {
     int fd;
 
@@ -120,7 +117,6 @@ START_TEST(a_layer_hides_what_is_below)
     ck_assert_int_eq(access("root/cache/old", F_OK), -1);
     ck_assert_int_eq(umount("root"), 0);
 }
-END_TEST
 
 static bool can_enter(void)
 {
@@ -132,18 +128,9 @@ static bool can_enter(void)
     return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-int main(void)
+static const char *why_skipped(void)
 {
-    TCase *tc = tcase_create("user_namespace");
-
-    if (!can_enter()) {
-        puts("skipped: this user may make no user namespace here");
-        return 77;
-    }
-    tcase_add_checked_fixture(tc, set_up, scratch_remove);
-    tcase_add_test(tc, it_is_not_the_initial_one);
-    tcase_add_test(tc, all_groups_that_there_are_may_ping);
-    tcase_add_test(tc, a_directory_of_an_image_is_removed_and_made_again);
-    tcase_add_test(tc, a_layer_hides_what_is_below);
-    return run_cases("user_namespace", tc);
+    return can_enter() ? NULL : "this user may make no user namespace here";
 }
+
+SUITE(.set_up = set_up, .tear_down = scratch_remove, .skip = why_skipped);

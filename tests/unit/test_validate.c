@@ -358,17 +358,15 @@ static const struct question refused[] = {
      "containerInstanceId length should be one of [32,36]"},
 };
 
-START_TEST(a_well_formed_request_is_let_through)
+TEST(a_well_formed_request_is_let_through, .rows = ROWS(fine))
 {
     answers(fine[_i].type, fine[_i].json, FINE, NULL);
 }
-END_TEST
 
-START_TEST(a_bad_request_is_refused_as_ecs_would)
+TEST(a_bad_request_is_refused_as_ecs_would, .rows = ROWS(refused))
 {
     answers(refused[_i].type, refused[_i].json, refused[_i].code, refused[_i].problem);
 }
-END_TEST
 
 /* head, a run of 'a', tail. */
 static void answers_long(const ProtobufCMessageDescriptor *type, const char *head, size_t count,
@@ -382,7 +380,7 @@ static void answers_long(const ProtobufCMessageDescriptor *type, const char *hea
     answers(type, buffer_text(&json), code, begins);
 }
 
-START_TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
+TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
 {
     static const struct {
         const ProtobufCMessageDescriptor *type;
@@ -403,9 +401,8 @@ START_TEST(texts_may_be_as_long_as_the_limit_and_no_longer)
         answers_long(texts[i].type, texts[i].head, texts[i].most + 1, texts[i].tail, PARAMETER, "");
     }
 }
-END_TEST
 
-START_TEST(a_task_definition_is_64_kib_at_most)
+TEST(a_task_definition_is_64_kib_at_most)
 {
     const char *head = "{'family':'web','containerDefinitions':[{'name':'app','image':'x',"
                        "'memory':32,'command':['";
@@ -414,9 +411,8 @@ START_TEST(a_task_definition_is_64_kib_at_most)
     answers_long(TYPE(register_task_definition), head, 65536, "']}]}", CLIENT,
                  "Actual length: '655");
 }
-END_TEST
 
-START_TEST(lists_may_be_as_long_as_the_limit_and_no_longer)
+TEST(lists_may_be_as_long_as_the_limit_and_no_longer)
 {
     scope(buffer_fini) struct buffer json = {0};
 
@@ -430,28 +426,12 @@ START_TEST(lists_may_be_as_long_as_the_limit_and_no_longer)
     answers(TYPE(describe_tasks), buffer_text(&json), PARAMETER,
             "tasks cannot have more than 100 elements.");
 }
-END_TEST
 
-START_TEST(a_message_that_is_no_request_is_an_unknown_operation)
+TEST(a_message_that_is_no_request_is_an_unknown_operation)
 {
     Ecs__Tag tag = ECS__TAG__INIT;
     scope(problem_free) Command__Problem *problem = NULL;
 
     ck_assert_int_eq(validate_request(&tag.base, &problem), VALIDATE_REFUSED);
     ck_assert_str_eq(problem_name(problem->code), "UnknownOperationException");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("validate");
-
-    tcase_add_loop_test(tc, a_well_formed_request_is_let_through, 0, sizeof fine / sizeof fine[0]);
-    tcase_add_loop_test(tc, a_bad_request_is_refused_as_ecs_would, 0,
-                        sizeof refused / sizeof refused[0]);
-    tcase_add_test(tc, texts_may_be_as_long_as_the_limit_and_no_longer);
-    tcase_add_test(tc, a_task_definition_is_64_kib_at_most);
-    tcase_add_test(tc, lists_may_be_as_long_as_the_limit_and_no_longer);
-    tcase_add_test(tc, a_message_that_is_no_request_is_an_unknown_operation);
-    return run_cases("proto", tc);
 }

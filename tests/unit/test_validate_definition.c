@@ -250,7 +250,7 @@ static const struct {
     {"'memory':32", ",'tags':[{'key':''}]", PARAMETER, "Tag key can not be blank."},
 };
 
-START_TEST(a_task_definition_is_checked_throughout)
+TEST(a_task_definition_is_checked_throughout, .rows = ROWS(definitions))
 {
     scope(buffer_fini) struct buffer json = {0};
 
@@ -261,9 +261,8 @@ START_TEST(a_task_definition_is_checked_throughout)
     answers(TYPE(register_task_definition), buffer_text(&json), definitions[_i].code,
             definitions[_i].problem);
 }
-END_TEST
 
-START_TEST(a_task_definition_needs_a_family_and_a_container)
+TEST(a_task_definition_needs_a_family_and_a_container)
 {
     const ProtobufCMessageDescriptor *type = TYPE(register_task_definition);
 
@@ -274,15 +273,4 @@ START_TEST(a_task_definition_needs_a_family_and_a_container)
             "Container.name should not be null or empty.");
     answers(type, "{'family':'web','containerDefinitions':[{},{},{},{},{},{},{},{},{},{},{}]}",
             CLIENT, "A task definition cannot have more than 10 containers.");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("validate_definition");
-
-    tcase_add_loop_test(tc, a_task_definition_is_checked_throughout, 0,
-                        sizeof definitions / sizeof definitions[0]);
-    tcase_add_test(tc, a_task_definition_needs_a_family_and_a_container);
-    return run_cases("proto", tc);
 }

@@ -42,7 +42,7 @@ static const struct {
     {UNTYPED, "attribute:a exists", "Placement constraint type can not be blank."},
 };
 
-START_TEST(a_constraint_has_the_expression_that_its_type_asks_for)
+TEST(a_constraint_has_the_expression_that_its_type_asks_for, .rows = COUNT(constraints))
 {
     Ecs__PlacementConstraint constraint = ECS__PLACEMENT_CONSTRAINT__INIT;
     Ecs__PlacementConstraint *list[] = {&constraint};
@@ -54,9 +54,8 @@ START_TEST(a_constraint_has_the_expression_that_its_type_asks_for)
     check_constraints(&check, 1, list);
     says(&check, constraints[_i].problem);
 }
-END_TEST
 
-START_TEST(a_task_definition_knows_member_of_alone)
+TEST(a_task_definition_knows_member_of_alone)
 {
     Ecs__TaskDefinitionPlacementConstraint constraint =
         ECS__TASK_DEFINITION_PLACEMENT_CONSTRAINT__INIT;
@@ -72,7 +71,6 @@ START_TEST(a_task_definition_knows_member_of_alone)
     check_definition_constraints(&fine, 1, list);
     says(&fine, NULL);
 }
-END_TEST
 
 #define BAD_SPREAD "'. It should be instanceId, host or an attribute."
 #define BAD_PACK   "'. It should be cpu or memory."
@@ -99,7 +97,7 @@ static const struct {
     {UNTYPED, "cpu", "Placement strategy type can not be blank."},
 };
 
-START_TEST(a_strategy_has_the_field_that_its_type_asks_for)
+TEST(a_strategy_has_the_field_that_its_type_asks_for, .rows = COUNT(strategies))
 {
     Ecs__PlacementStrategy strategy = ECS__PLACEMENT_STRATEGY__INIT;
     Ecs__PlacementStrategy *list[] = {&strategy};
@@ -111,9 +109,8 @@ START_TEST(a_strategy_has_the_field_that_its_type_asks_for)
     check_strategies(&check, 1, list);
     says(&check, strategies[_i].problem);
 }
-END_TEST
 
-START_TEST(there_are_ten_constraints_and_five_strategies_at_most)
+TEST(there_are_ten_constraints_and_five_strategies_at_most)
 {
     Ecs__PlacementConstraint distinct = ECS__PLACEMENT_CONSTRAINT__INIT;
     Ecs__PlacementStrategy random = ECS__PLACEMENT_STRATEGY__INIT;
@@ -134,18 +131,4 @@ START_TEST(there_are_ten_constraints_and_five_strategies_at_most)
     says(&five, NULL);
     check_strategies(&six, 6, some);
     says(&six, "placementStrategy cannot have more than 5 elements.");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("validate_placement");
-
-    tcase_add_loop_test(tests, a_constraint_has_the_expression_that_its_type_asks_for, 0,
-                        COUNT(constraints));
-    tcase_add_test(tests, a_task_definition_knows_member_of_alone);
-    tcase_add_loop_test(tests, a_strategy_has_the_field_that_its_type_asks_for, 0,
-                        COUNT(strategies));
-    tcase_add_test(tests, there_are_ten_constraints_and_five_strategies_at_most);
-    return run_cases("proto", tests);
 }

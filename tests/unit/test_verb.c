@@ -30,44 +30,29 @@ static int run(int argc, const char *first, const char *second)
     return verb_run("cais", "What it is.", verbs, 2, argc, argv);
 }
 
-START_TEST(a_verb_is_told_its_whole_name_and_its_own_arguments)
+TEST(a_verb_is_told_its_whole_name_and_its_own_arguments)
 {
     ck_assert_int_eq(run(3, "go", "home"), 7);
     ck_assert_int_eq(last_argc, 2);
     ck_assert_str_eq(last_name, "cais go");
     ck_assert_str_eq(last_arg, "home");
 }
-END_TEST
 
-START_TEST(a_hidden_verb_runs_too)
+TEST(a_hidden_verb_runs_too)
 {
     ck_assert_int_eq(run(2, "inside", NULL), 7);
     ck_assert_str_eq(last_name, "cais inside");
 }
-END_TEST
 
-START_TEST(no_verb_and_an_unknown_one_are_misuse)
+TEST(no_verb_and_an_unknown_one_are_misuse)
 {
     ck_assert_int_eq(run(1, NULL, NULL), EXIT_USAGE);
     ck_assert_int_eq(run(2, "gone", NULL), EXIT_USAGE);
     ck_assert_int_eq(last_argc, 0);
 }
-END_TEST
 
-START_TEST(help_is_no_misuse)
+TEST(help_is_no_misuse)
 {
     ck_assert_int_eq(run(2, "--help", NULL), EXIT_DONE);
     ck_assert_int_eq(last_argc, 0);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("verb");
-
-    tcase_add_test(tc, a_verb_is_told_its_whole_name_and_its_own_arguments);
-    tcase_add_test(tc, a_hidden_verb_runs_too);
-    tcase_add_test(tc, no_verb_and_an_unknown_one_are_misuse);
-    tcase_add_test(tc, help_is_no_misuse);
-    return run_cases("cli", tc);
 }

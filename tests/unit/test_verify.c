@@ -78,7 +78,7 @@ static void ck_assert_problem(const char *problem)
     ck_assert_str_eq(report.problem, problem);
 }
 
-START_TEST(what_is_whole_is_said_to_be)
+TEST(what_is_whole_is_said_to_be)
 {
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_msg(!report.problem, "%s", report.problem);
@@ -91,16 +91,14 @@ START_TEST(what_is_whole_is_said_to_be)
     ck_assert_uint_eq(report.records[TABLE_CLUSTER], ENTRIES);
     ck_assert_uint_eq(report.damaged_entry, 0);
 }
-END_TEST
 
-START_TEST(a_log_that_was_emptied_into_the_tables_is_whole)
+TEST(a_log_that_was_emptied_into_the_tables_is_whole)
 {
     ck_assert_int_eq(log_truncate(txn, 1), 0);
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_ptr_null(report.problem);
     ck_assert_uint_eq(report.log_last, 0);
 }
-END_TEST
 
 static struct bytes key_of(uint8_t key[8], uint64_t index)
 {
@@ -109,7 +107,7 @@ static struct bytes key_of(uint8_t key[8], uint64_t index)
 }
 
 /* Every bit of an entry is under its checksum. */
-START_TEST(an_entry_with_any_bit_turned_is_named)
+TEST(an_entry_with_any_bit_turned_is_named)
 {
     uint8_t key[8], copy[256];
     struct bytes value;
@@ -131,25 +129,22 @@ START_TEST(an_entry_with_any_bit_turned_is_named)
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_ptr_null(report.problem);
 }
-END_TEST
 
-START_TEST(a_missing_entry_is_named)
+TEST(a_missing_entry_is_named)
 {
     uint8_t key[8];
 
     ck_assert_int_eq(txn_del(txn, TABLE_LOG, key_of(key, 4)), 0);
     ck_assert_problem("log entry 4 is missing");
 }
-END_TEST
 
-START_TEST(a_log_that_does_not_reach_the_tables_is_named)
+TEST(a_log_that_does_not_reach_the_tables_is_named)
 {
     ck_assert_int_eq(log_truncate(txn, 3), 0);
     ck_assert_problem("the log ends at 2, before what the tables contain, 5");
 }
-END_TEST
 
-START_TEST(a_gap_between_tables_and_log_is_named)
+TEST(a_gap_between_tables_and_log_is_named)
 {
     struct log_entry entry = {.term = 1, .type = 2};
 
@@ -157,27 +152,24 @@ START_TEST(a_gap_between_tables_and_log_is_named)
     ck_assert_int_eq(log_append(txn, 9, &entry), 0);
     ck_assert_problem("the log begins at 9, and the tables end at 5");
 }
-END_TEST
 
-START_TEST(tables_that_contradict_themselves_are_named)
+TEST(tables_that_contradict_themselves_are_named)
 {
     ck_assert_int_eq(txn_del(txn, TABLE_CLUSTER_NAME, (struct bytes){"c2", 2}), 0);
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_ptr_nonnull(report.problem);
     ck_assert_ptr_nonnull(strstr(report.problem, "the tables contradict themselves: "));
 }
-END_TEST
 
-START_TEST(a_record_that_is_none_is_named)
+TEST(a_record_that_is_none_is_named)
 {
     uint8_t key[8];
 
     ck_assert_int_eq(txn_put(txn, TABLE_CLUSTER, key_of(key, 2), (struct bytes){"\xff\xff", 2}), 0);
     ck_assert_problem("a record of the tables cannot be read");
 }
-END_TEST
 
-START_TEST(a_newer_format_is_not_judged)
+TEST(a_newer_format_is_not_judged)
 {
     uint8_t value[8];
     char *expected =
@@ -189,7 +181,6 @@ START_TEST(a_newer_format_is_not_judged)
     ck_assert_problem(expected);
     free(expected);
 }
-END_TEST
 
 static int each_line(void *context, struct bytes json)
 {
@@ -212,7 +203,7 @@ static int each_line(void *context, struct bytes json)
     return 0;
 }
 
-START_TEST(everything_there_is_can_be_dumped)
+TEST(everything_there_is_can_be_dumped)
 {
     size_t lines = 0, records = 0;
 
@@ -222,7 +213,6 @@ START_TEST(everything_there_is_can_be_dumped)
     ck_assert_int_eq(storage_dump(txn, each_line, &lines), 0);
     ck_assert_uint_eq(lines, records);
 }
-END_TEST
 
 static int no_key(void *context, struct bytes json)
 {
@@ -235,7 +225,7 @@ static int no_key(void *context, struct bytes json)
     return 0;
 }
 
-START_TEST(the_authoritys_key_is_not_dumped)
+TEST(the_authoritys_key_is_not_dumped)
 {
     State__Settings settings = STATE__SETTINGS__INIT;
     uint8_t packed[256];
@@ -249,10 +239,9 @@ START_TEST(the_authoritys_key_is_not_dumped)
     ck_assert_int_eq(storage_dump(txn, no_key, &shown), 0);
     ck_assert(shown);
 }
-END_TEST
 
 /* In another process, as LMDB wants it: the one that writes has it open here. */
-START_TEST(looking_beside_a_writer_changes_nothing)
+TEST(looking_beside_a_writer_changes_nothing)
 {
     size_t used, map;
     int status;
@@ -280,9 +269,8 @@ START_TEST(looking_beside_a_writer_changes_nothing)
     ck_assert_int_eq(storage_verify(txn, &report), 0);
     ck_assert_ptr_null(report.problem);
 }
-END_TEST
 
-START_TEST(a_directory_without_state_is_absent)
+TEST(a_directory_without_state_is_absent)
 {
     struct env *other = NULL;
 
@@ -290,25 +278,5 @@ START_TEST(a_directory_without_state_is_absent)
         env_open_readonly("/tmp/no-such-directory", table_names, TABLE_COUNT, NULL, &other),
         -ENOENT);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("verify");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, what_is_whole_is_said_to_be);
-    tcase_add_test(tc, a_log_that_was_emptied_into_the_tables_is_whole);
-    tcase_add_test(tc, an_entry_with_any_bit_turned_is_named);
-    tcase_add_test(tc, a_missing_entry_is_named);
-    tcase_add_test(tc, a_log_that_does_not_reach_the_tables_is_named);
-    tcase_add_test(tc, a_gap_between_tables_and_log_is_named);
-    tcase_add_test(tc, tables_that_contradict_themselves_are_named);
-    tcase_add_test(tc, a_record_that_is_none_is_named);
-    tcase_add_test(tc, a_newer_format_is_not_judged);
-    tcase_add_test(tc, everything_there_is_can_be_dumped);
-    tcase_add_test(tc, the_authoritys_key_is_not_dumped);
-    tcase_add_test(tc, looking_beside_a_writer_changes_nothing);
-    tcase_add_test(tc, a_directory_without_state_is_absent);
-    return run_cases("verify", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

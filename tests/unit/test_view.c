@@ -78,14 +78,13 @@ static const struct {
     {3, true, VIEW_TASK_STOPPING},  {7, true, VIEW_TASK_STOPPED},
 };
 
-START_TEST(a_phase_follows_from_state_and_desire)
+TEST(a_phase_follows_from_state_and_desire, .rows = ROWS(phases))
 {
     ck_assert_int_eq(view_task_phase(phases[_i].state, phases[_i].desired_stopped),
                      phases[_i].phase);
 }
-END_TEST
 
-START_TEST(records_may_come_in_any_order)
+TEST(records_may_come_in_any_order)
 {
     put_task(5, 3, 2, VIEW_TASK_RUNNING);
     put_task(6, 3, 0, VIEW_TASK_RUNNING);
@@ -94,9 +93,8 @@ START_TEST(records_may_come_in_any_order)
     put_service(2, 1, 1);
     ck_assert_uint_eq(items(), 1); /* It runs as desired: that is noted. */
 }
-END_TEST
 
-START_TEST(everything_leaves_without_a_trace_in_any_order)
+TEST(everything_leaves_without_a_trace_in_any_order, .rows = 6)
 {
     static const int orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
                                     {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
@@ -120,9 +118,8 @@ START_TEST(everything_leaves_without_a_trace_in_any_order)
     ck_assert_uint_eq(left.clusters, 0);
     ck_assert_uint_eq(left.queued, 0);
 }
-END_TEST
 
-START_TEST(what_flies_keeps_its_worker_and_service_until_it_lands)
+TEST(what_flies_keeps_its_worker_and_service_until_it_lands)
 {
     scope(plan_fini) struct plan plan = {0};
 
@@ -139,9 +136,8 @@ START_TEST(what_flies_keeps_its_worker_and_service_until_it_lands)
     ck_assert_uint_eq(size().services, 0);
     ck_assert_uint_eq(size().flights, 0);
 }
-END_TEST
 
-START_TEST(unknown_things_may_be_removed)
+TEST(unknown_things_may_be_removed)
 {
     view_remove_worker(view, 1);
     view_remove_service(view, 1);
@@ -151,9 +147,8 @@ START_TEST(unknown_things_may_be_removed)
     view_release(view, 99, 0);
     ck_assert_uint_eq(size().tasks + size().workers + size().services, 0);
 }
-END_TEST
 
-START_TEST(an_older_deployment_stays_as_long_as_its_tasks)
+TEST(an_older_deployment_stays_as_long_as_its_tasks)
 {
     put_worker(3, 1);
     put_service(2, 1, 0);
@@ -168,9 +163,8 @@ START_TEST(an_older_deployment_stays_as_long_as_its_tasks)
     view_remove_task(view, 5);
     ck_assert_uint_eq(size().tasks, 0);
 }
-END_TEST
 
-START_TEST(a_worker_may_change_its_zone_and_cluster)
+TEST(a_worker_may_change_its_zone_and_cluster)
 {
     put_worker(3, 1);
     put_service(2, 9, 1);
@@ -183,9 +177,8 @@ START_TEST(a_worker_may_change_its_zone_and_cluster)
     ck_assert_uint_eq(size().clusters, 1);
     ck_assert_uint_eq(items(), 1); /* A start. */
 }
-END_TEST
 
-START_TEST(services_that_come_and_go_unseen_leave_nothing)
+TEST(services_that_come_and_go_unseen_leave_nothing)
 {
     for (uint64_t seq = 1; seq <= 10000; seq++) {
         put_service(seq, 1, 1);
@@ -195,9 +188,8 @@ START_TEST(services_that_come_and_go_unseen_leave_nothing)
     put_service(10001, 1, 1);
     ck_assert_uint_eq(items(), 1);
 }
-END_TEST
 
-START_TEST(services_are_taken_in_ascending_order)
+TEST(services_are_taken_in_ascending_order)
 {
     scope(plan_fini) struct plan plan = {0};
 
@@ -210,22 +202,5 @@ START_TEST(services_are_taken_in_ascending_order)
     for (size_t i = 0; i < 3; i++)
         ck_assert_uint_eq(plan.items[i].service_seq, i + 1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("view");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_loop_test(tc, a_phase_follows_from_state_and_desire, 0,
-                        (int)(sizeof phases / sizeof *phases));
-    tcase_add_test(tc, records_may_come_in_any_order);
-    tcase_add_loop_test(tc, everything_leaves_without_a_trace_in_any_order, 0, 6);
-    tcase_add_test(tc, what_flies_keeps_its_worker_and_service_until_it_lands);
-    tcase_add_test(tc, unknown_things_may_be_removed);
-    tcase_add_test(tc, an_older_deployment_stays_as_long_as_its_tasks);
-    tcase_add_test(tc, a_worker_may_change_its_zone_and_cluster);
-    tcase_add_test(tc, services_that_come_and_go_unseen_leave_nothing);
-    tcase_add_test(tc, services_are_taken_in_ascending_order);
-    return run_cases("view", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -22,7 +22,7 @@ static const struct {
     {"ECS's own canary", "'strategy':'CANARY'", {50, SHIFT_ALL, 10 * MINUTE_MS, 0, 0}},
 };
 
-START_TEST(traffic_is_shifted_as_the_configuration_says)
+TEST(traffic_is_shifted_as_the_configuration_says, .rows = ROWS(cases))
 {
     char *text = mem_format("{%s}", cases[_i].configuration);
     State__ServiceDeployment record = STATE__SERVICE_DEPLOYMENT__INIT;
@@ -42,14 +42,4 @@ START_TEST(traffic_is_shifted_as_the_configuration_says)
     view_shift_fini(&view);
     message_free(&record.configuration->base);
     free(text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("view_shift");
-
-    tcase_add_loop_test(tc, traffic_is_shifted_as_the_configuration_says, 0,
-                        sizeof cases / sizeof *cases);
-    return run_cases("manager", tc);
 }

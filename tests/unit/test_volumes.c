@@ -87,7 +87,7 @@ static void ck_assert_source(const char *path)
     free(there);
 }
 
-START_TEST(volumes_of_another_container_may_be_for_reading)
+TEST(volumes_of_another_container_may_be_for_reading)
 {
     ck_assert_pstr_eq(find(",'volumesFrom':[{'sourceContainer':'db'}]", ""), NULL);
     ck_assert_uint_eq(volumes.mount_count, 1);
@@ -96,9 +96,8 @@ START_TEST(volumes_of_another_container_may_be_for_reading)
     ck_assert_pstr_eq(find(",'volumesFrom':[{'sourceContainer':'db','readOnly':true}]", ""), NULL);
     ck_assert(volumes.mounts[0].read_only);
 }
-END_TEST
 
-START_TEST(a_volume_is_the_task_s_or_the_worker_s)
+TEST(a_volume_is_the_task_s_or_the_worker_s)
 {
     ck_assert_pstr_eq(find(MOUNTED, ",'dockerVolumeConfiguration':{'scope':'task'}"), NULL);
     ck_assert_source(scratch_path("tasks/1/volumes/v"));
@@ -107,9 +106,8 @@ START_TEST(a_volume_is_the_task_s_or_the_worker_s)
         NULL);
     ck_assert_source(scratch_path("volumes/v"));
 }
-END_TEST
 
-START_TEST(a_shared_volume_is_made_only_if_that_is_asked_for)
+TEST(a_shared_volume_is_made_only_if_that_is_asked_for)
 {
     static const char shared[] = ",'dockerVolumeConfiguration':{'scope':'shared'}";
     char *problem = find(MOUNTED, shared);
@@ -122,9 +120,8 @@ START_TEST(a_shared_volume_is_made_only_if_that_is_asked_for)
     ck_assert_pstr_eq(find(MOUNTED, shared), NULL);
     ck_assert_source(scratch_path("volumes/v"));
 }
-END_TEST
 
-START_TEST(the_driver_s_options_lead_to_a_directory)
+TEST(the_driver_s_options_lead_to_a_directory)
 {
     static const char bind[] = ",'dockerVolumeConfiguration':{'driverOpts':{'type':'none',"
                                "'o':'bind','device':'%s'}}";
@@ -137,7 +134,6 @@ START_TEST(the_driver_s_options_lead_to_a_directory)
     free(volume);
     free(path);
 }
-END_TEST
 
 static bool is_in_memory(const char *path)
 {
@@ -147,7 +143,7 @@ static bool is_in_memory(const char *path)
 }
 
 /* Two containers have one; it is full when its size is reached, and gone with the task. */
-START_TEST(a_volume_in_memory_is_mounted_for_the_task)
+TEST(a_volume_in_memory_is_mounted_for_the_task)
 {
     static const char memory[] = ",'dockerVolumeConfiguration':{'scope':'task','driverOpts':"
                                  "{'type':'tmpfs','device':'tmpfs','o':'size=64k,mode=0755'}}";
@@ -168,26 +164,12 @@ START_TEST(a_volume_in_memory_is_mounted_for_the_task)
     ck_assert_int_eq(rmdir(path), 0);
     ck_assert_int_eq(volumes_down(&spec), 0);
 }
-END_TEST
 
-START_TEST(what_was_never_made_is_not_made_at_the_end)
+TEST(what_was_never_made_is_not_made_at_the_end)
 {
     ck_assert_pstr_eq(find("", ""), NULL);
     ck_assert_int_eq(volumes_down(&spec), 0);
     ck_assert_int_eq(access("volumes", F_OK), -1);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("volumes");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, volumes_of_another_container_may_be_for_reading);
-    tcase_add_test(tc, a_volume_is_the_task_s_or_the_worker_s);
-    tcase_add_test(tc, a_shared_volume_is_made_only_if_that_is_asked_for);
-    tcase_add_test(tc, the_driver_s_options_lead_to_a_directory);
-    tcase_add_test(tc, a_volume_in_memory_is_mounted_for_the_task);
-    tcase_add_test(tc, what_was_never_made_is_not_made_at_the_end);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

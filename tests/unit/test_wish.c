@@ -33,7 +33,7 @@ static const struct {
      "attribute:ecs.capability.env-files.s3 exists"},
 };
 
-START_TEST(a_task_goes_where_it_can_be_run)
+TEST(a_task_goes_where_it_can_be_run, .rows = ROWS(cases))
 {
     char *text = mem_format("{'family':'f'%s}", cases[_i].rest);
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
@@ -49,13 +49,4 @@ START_TEST(a_task_goes_where_it_can_be_run)
     task_needs_fini(&wish);
     message_free(&definition.spec->base);
     free(text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("wish");
-
-    tcase_add_loop_test(tc, a_task_goes_where_it_can_be_run, 0, sizeof cases / sizeof *cases);
-    return run_cases("manager", tc);
 }

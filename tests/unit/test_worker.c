@@ -104,7 +104,7 @@ static bool has_task_dir(void)
     return access(bench.task, F_OK) == 0;
 }
 
-START_TEST(a_task_is_run_stopped_and_forgotten)
+TEST(a_task_is_run_stopped_and_forgotten)
 {
     open_worker();
     assign(false, "exec sleep 60");
@@ -114,9 +114,8 @@ START_TEST(a_task_is_run_stopped_and_forgotten)
     loop_until(reported("1:7 "));
     loop_until(!has_task_dir());
 }
-END_TEST
 
-START_TEST(a_task_that_ends_is_reported_and_not_run_again)
+TEST(a_task_that_ends_is_reported_and_not_run_again)
 {
     open_worker();
     assign(false, "echo once; exit 3");
@@ -127,9 +126,8 @@ START_TEST(a_task_that_ends_is_reported_and_not_run_again)
     loop_until(leader->pull);
     ck_assert(!has_task_dir());
 }
-END_TEST
 
-START_TEST(a_restarted_worker_adopts_says_so_and_then_asks)
+TEST(a_restarted_worker_adopts_says_so_and_then_asks)
 {
     pid_t before;
 
@@ -148,9 +146,8 @@ START_TEST(a_restarted_worker_adopts_says_so_and_then_asks)
     assign(true, "");
     loop_until(reported("1:7 "));
 }
-END_TEST
 
-START_TEST(what_a_complete_answer_does_not_list_is_stopped)
+TEST(what_a_complete_answer_does_not_list_is_stopped)
 {
     pid_t shim;
 
@@ -164,9 +161,8 @@ START_TEST(what_a_complete_answer_does_not_list_is_stopped)
     bench_await_gone(shim);
     loop_until(!has_task_dir());
 }
-END_TEST
 
-START_TEST(tasks_run_on_while_there_is_no_manager)
+TEST(tasks_run_on_while_there_is_no_manager)
 {
     pid_t shim;
 
@@ -184,9 +180,8 @@ START_TEST(tasks_run_on_while_there_is_no_manager)
     assign(true, "");
     loop_until(reported("1:7 "));
 }
-END_TEST
 
-START_TEST(a_restarted_worker_refuses_the_terms_it_refused_before)
+TEST(a_restarted_worker_refuses_the_terms_it_refused_before)
 {
     fake_lead(leader, 8);
     open_worker();
@@ -200,7 +195,6 @@ START_TEST(a_restarted_worker_refuses_the_terms_it_refused_before)
     leader->term = 8;
     loop_until(fake_heard("m1 pull 0"));
 }
-END_TEST
 
 /* As if the agent had ended between remembering a task and starting it. */
 static void remember_task(const char *boot_id)
@@ -224,7 +218,7 @@ static void remember_task(const char *boot_id)
     ecs__register_task_definition_request__free_unpacked(definition.spec, NULL);
 }
 
-START_TEST(what_was_remembered_and_not_started_is_started)
+TEST(what_was_remembered_and_not_started_is_started)
 {
     char boot_id[64] = {0};
     FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
@@ -238,18 +232,16 @@ START_TEST(what_was_remembered_and_not_started_is_started)
     assign(true, "");
     loop_until(reported("1:7 "));
 }
-END_TEST
 
-START_TEST(what_ran_before_the_machine_was_restarted_is_stopped)
+TEST(what_ran_before_the_machine_was_restarted_is_stopped)
 {
     remember_task("another boot");
     open_worker();
     loop_until(reported("1:7 "));
     ck_assert(!has_task_dir());
 }
-END_TEST
 
-START_TEST(hollow_tasks_are_kept_over_a_restart_too)
+TEST(hollow_tasks_are_kept_over_a_restart_too)
 {
     open_runtime = runtime_hollow_open;
     open_worker();
@@ -263,22 +255,5 @@ START_TEST(hollow_tasks_are_kept_over_a_restart_too)
     assign(true, "");
     loop_until(reported("1:7 "));
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("worker");
-
-    tcase_set_timeout(tc, 30);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_is_run_stopped_and_forgotten);
-    tcase_add_test(tc, a_task_that_ends_is_reported_and_not_run_again);
-    tcase_add_test(tc, a_restarted_worker_adopts_says_so_and_then_asks);
-    tcase_add_test(tc, what_a_complete_answer_does_not_list_is_stopped);
-    tcase_add_test(tc, tasks_run_on_while_there_is_no_manager);
-    tcase_add_test(tc, a_restarted_worker_refuses_the_terms_it_refused_before);
-    tcase_add_test(tc, what_was_remembered_and_not_started_is_started);
-    tcase_add_test(tc, what_ran_before_the_machine_was_restarted_is_stopped);
-    tcase_add_test(tc, hollow_tasks_are_kept_over_a_restart_too);
-    return run_cases("worker", tc);
-}
+SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);

@@ -53,12 +53,11 @@ static void expect(const char *expected)
         ck_assert_msg(!problem, "%s", problem);
 }
 
-START_TEST(nothing_is_wrong)
+TEST(nothing_is_wrong)
 {
     expect(NULL);
     expect(NULL); /* Now there is an image store. */
 }
-END_TEST
 
 static const struct {
     const char *gone, *expected;
@@ -67,7 +66,7 @@ static const struct {
     {"skopeo", "apt-get install skopeo"},
 };
 
-START_TEST(a_program_that_is_gone_is_missed)
+TEST(a_program_that_is_gone_is_missed, .rows = ROWS(programs))
 {
     scope(text_free) char *path = path_of(programs[_i].gone);
 
@@ -76,9 +75,8 @@ START_TEST(a_program_that_is_gone_is_missed)
     make_program(programs[_i].gone);
     expect(NULL);
 }
-END_TEST
 
-START_TEST(images_that_cannot_be_read_are_told)
+TEST(images_that_cannot_be_read_are_told)
 {
     scope(text_free) char *images = path_of("images/by-digest");
 
@@ -87,16 +85,5 @@ START_TEST(images_that_cannot_be_read_are_told)
     make_program("images/by-digest");
     expect("/images cannot be read: Not a directory");
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("containers");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, nothing_is_wrong);
-    tcase_add_loop_test(tc, a_program_that_is_gone_is_missed, 0,
-                        sizeof programs / sizeof *programs);
-    tcase_add_test(tc, images_that_cannot_be_read_are_told);
-    return run_cases("worker_check", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -236,7 +236,7 @@ static void tear_down(void)
 
 /* ---- claims */
 
-START_TEST(a_task_is_started_reported_stopped_and_forgotten)
+TEST(a_task_is_started_reported_stopped_and_forgotten)
 {
     settle(1);
     say_pulled(1, RUN);
@@ -257,9 +257,8 @@ START_TEST(a_task_is_started_reported_stopped_and_forgotten)
     say_pulled(1, NOTHING); /* The first whose question came after it. */
     told_is("forget 1, ");
 }
-END_TEST
 
-START_TEST(the_next_agent_adopts_reports_and_then_asks)
+TEST(the_next_agent_adopts_reports_and_then_asks)
 {
     settle(1);
     say_pulled(1, RUN);
@@ -274,9 +273,8 @@ START_TEST(the_next_agent_adopts_reports_and_then_asks)
     say_pulled(1, RUN);
     told_is("");
 }
-END_TEST
 
-START_TEST(an_order_that_was_not_begun_is_begun_by_the_next_agent)
+TEST(an_order_that_was_not_begun_is_begun_by_the_next_agent)
 {
     settle(1);
     say_pulled(1, RUN);
@@ -284,7 +282,6 @@ START_TEST(an_order_that_was_not_begun_is_begun_by_the_next_agent)
     open_again("boot 1");
     told_is("adopt 1, sweep, start 1 web, ");
 }
-END_TEST
 
 /* Its value was not kept: it comes again, with the task. */
 static const char *const kept[] = {
@@ -293,7 +290,7 @@ static const char *const kept[] = {
     "},{'name':'own','image':'10.0.0.1:4510/web:v7'",
 };
 
-START_TEST(an_order_with_what_managers_keep_that_was_not_begun_is_given_again)
+TEST(an_order_with_what_managers_keep_that_was_not_begun_is_given_again, .rows = ROWS(kept))
 {
     names = kept[_i];
     settle(1);
@@ -306,9 +303,8 @@ START_TEST(an_order_with_what_managers_keep_that_was_not_begun_is_given_again)
     say_pulled(1, RUN);
     told_is("start 1 web with x, ");
 }
-END_TEST
 
-START_TEST(after_the_machine_was_restarted_nothing_is_begun_and_all_is_stopped)
+TEST(after_the_machine_was_restarted_nothing_is_begun_and_all_is_stopped)
 {
     settle(1);
     say_pulled(1, RUN);
@@ -320,7 +316,6 @@ START_TEST(after_the_machine_was_restarted_nothing_is_begun_and_all_is_stopped)
     say_registered(1);
     asked_is("dial m1, register, report 1, ");
 }
-END_TEST
 
 /* No file may grow or be written, which is a full disk to the store. */
 static void fill_disk(bool is_full)
@@ -331,7 +326,7 @@ static void fill_disk(bool is_full)
     ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
 }
 
-START_TEST(an_order_that_could_not_be_made_durable_leaves_nothing_behind)
+TEST(an_order_that_could_not_be_made_durable_leaves_nothing_behind)
 {
     settle(1);
     fill_disk(true);
@@ -346,9 +341,8 @@ START_TEST(an_order_that_could_not_be_made_durable_leaves_nothing_behind)
     open_again("boot 1");
     told_is("sweep, ");
 }
-END_TEST
 
-START_TEST(the_next_agent_refuses_what_the_last_one_refused)
+TEST(the_next_agent_refuses_what_the_last_one_refused)
 {
     settle(8);
     open_again("boot 1");
@@ -356,10 +350,9 @@ START_TEST(the_next_agent_refuses_what_the_last_one_refused)
     say_registered(7);
     asked_is("dial m1, register, hang up, ");
 }
-END_TEST
 
 /* Managers were replaced while it ran, and its operator names the first one still. */
-START_TEST(the_next_agent_knows_managers_that_came)
+TEST(the_next_agent_knows_managers_that_came)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
     char *managers[] = {"m7"};
@@ -387,9 +380,8 @@ START_TEST(the_next_agent_knows_managers_that_came)
     worker_core_answered(core, now_ms, WALL_MS, &answer);
     asked_is("dial m9, register, hang up, ");
 }
-END_TEST
 
-START_TEST(it_wants_a_turn_for_a_round_and_none_while_a_manager_holds_its_pull)
+TEST(it_wants_a_turn_for_a_round_and_none_while_a_manager_holds_its_pull)
 {
     ck_assert_uint_le(worker_core_deadline_ms(core), now_ms);
     turn();
@@ -400,22 +392,5 @@ START_TEST(it_wants_a_turn_for_a_round_and_none_while_a_manager_holds_its_pull)
     settle(1);
     ck_assert_uint_eq(worker_core_deadline_ms(core), UINT64_MAX);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("worker_core");
-
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_task_is_started_reported_stopped_and_forgotten);
-    tcase_add_test(tc, the_next_agent_adopts_reports_and_then_asks);
-    tcase_add_test(tc, an_order_that_was_not_begun_is_begun_by_the_next_agent);
-    tcase_add_loop_test(tc, an_order_with_what_managers_keep_that_was_not_begun_is_given_again, 0,
-                        sizeof kept / sizeof *kept);
-    tcase_add_test(tc, after_the_machine_was_restarted_nothing_is_begun_and_all_is_stopped);
-    tcase_add_test(tc, an_order_that_could_not_be_made_durable_leaves_nothing_behind);
-    tcase_add_test(tc, the_next_agent_refuses_what_the_last_one_refused);
-    tcase_add_test(tc, the_next_agent_knows_managers_that_came);
-    tcase_add_test(tc, it_wants_a_turn_for_a_round_and_none_while_a_manager_holds_its_pull);
-    return run_cases("worker", tc);
-}
+SUITE(.set_up = set_up, .tear_down = tear_down);

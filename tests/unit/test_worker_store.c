@@ -85,7 +85,7 @@ static bool has_definition(void)
     return r == 0;
 }
 
-START_TEST(a_worker_is_who_it_was)
+TEST(a_worker_is_who_it_was)
 {
     char id[33];
 
@@ -94,9 +94,8 @@ START_TEST(a_worker_is_who_it_was)
     reopen();
     ck_assert_str_eq(store_worker_id(store), id);
 }
-END_TEST
 
-START_TEST(the_term_is_remembered)
+TEST(the_term_is_remembered)
 {
     ck_assert_uint_eq(store_term(store), 0);
     store_put_term(store, 42);
@@ -104,9 +103,8 @@ START_TEST(the_term_is_remembered)
     reopen();
     ck_assert_uint_eq(store_term(store), 42);
 }
-END_TEST
 
-START_TEST(tasks_and_reports_come_back)
+TEST(tasks_and_reports_come_back)
 {
     put_task(1);
     put_task(2);
@@ -116,17 +114,15 @@ START_TEST(tasks_and_reports_come_back)
     check_tasks("1@boot:-1 2@boot:3 ");
     ck_assert(has_definition());
 }
-END_TEST
 
-START_TEST(what_was_not_committed_is_gone)
+TEST(what_was_not_committed_is_gone)
 {
     put_task(1);
     reopen();
     check_tasks("");
 }
-END_TEST
 
-START_TEST(a_dropped_task_leaves_nothing)
+TEST(a_dropped_task_leaves_nothing)
 {
     char *id = bench_id(1);
 
@@ -143,9 +139,8 @@ START_TEST(a_dropped_task_leaves_nothing)
     ck_assert_int_eq(store_commit(store), 0);
     check_tasks("1@boot:-1 ");
 }
-END_TEST
 
-START_TEST(the_database_grows_with_what_is_in_it)
+TEST(the_database_grows_with_what_is_in_it)
 {
     enum { TASKS = 80000 };
     struct buffer told = {0};
@@ -164,19 +159,17 @@ START_TEST(the_database_grows_with_what_is_in_it)
     ck_assert_int_eq(stat(path, &st), 0);
     ck_assert_int_gt(st.st_size, 17 << 20); /* More than the first map. */
 }
-END_TEST
 
-START_TEST(a_second_agent_on_a_directory_is_refused)
+TEST(a_second_agent_on_a_directory_is_refused)
 {
     struct store *other = NULL;
 
     ck_assert_int_eq(store_open(dir, 3, &other), -EUSERS);
     ck_assert_ptr_null(other);
 }
-END_TEST
 
 /* As many as a worker has, each with news. */
-START_TEST(an_agent_works_on_when_the_disk_is_full)
+TEST(an_agent_works_on_when_the_disk_is_full, .only_if = unit_is_root)
 {
     enum { TASKS = 300 };
 
@@ -194,7 +187,6 @@ START_TEST(an_agent_works_on_when_the_disk_is_full)
             ck_assert_int_eq(store_commit(store), 0);
         }
 }
-END_TEST
 
 /* An agent starts with this secret; with `old`, it is to take that one's place. */
 static int start_sealed(const char *secret, const char *old, bool decipher)
@@ -222,7 +214,7 @@ static int start_sealed(const char *secret, const char *old, bool decipher)
     return r;
 }
 
-START_TEST(it_is_enciphered_and_plain_again)
+TEST(it_is_enciphered_and_plain_again)
 {
     scope(text_free) char *old = mem_format("%s/old", dir);
     FILE *file = fopen(old, "we");
@@ -238,23 +230,5 @@ START_TEST(it_is_enciphered_and_plain_again)
     ck_assert_int_eq(start_sealed("echo another key", NULL, true), 0);
     ck_assert_int_eq(store_open(dir, 5, &store), 0);
 }
-END_TEST
 
-int main(void)
-{
-    TCase *tc = tcase_create("worker_store");
-
-    tcase_set_timeout(tc, 30);
-    tcase_add_checked_fixture(tc, set_up, tear_down);
-    tcase_add_test(tc, a_worker_is_who_it_was);
-    tcase_add_test(tc, the_term_is_remembered);
-    tcase_add_test(tc, tasks_and_reports_come_back);
-    tcase_add_test(tc, what_was_not_committed_is_gone);
-    tcase_add_test(tc, a_dropped_task_leaves_nothing);
-    tcase_add_test(tc, the_database_grows_with_what_is_in_it);
-    tcase_add_test(tc, a_second_agent_on_a_directory_is_refused);
-    tcase_add_test(tc, it_is_enciphered_and_plain_again);
-    if (geteuid() == 0) /* Mounting takes root. */
-        tcase_add_test(tc, an_agent_works_on_when_the_disk_is_full);
-    return run_cases("worker", tc);
-}
+SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);

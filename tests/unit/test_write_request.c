@@ -72,7 +72,7 @@ static const struct {
     {"no metric", "", 0},
 };
 
-START_TEST(names_are_valid_and_labels_sorted)
+TEST(names_are_valid_and_labels_sorted, .rows = ROWS(names))
 {
     REQUEST;
     scope(text_free) char *lines = NULL;
@@ -82,9 +82,8 @@ START_TEST(names_are_valid_and_labels_sorted)
     ck_assert_msg(strncmp(lines, names[_i].first, strlen(names[_i].first)) == 0, "%s", lines);
     ck_assert_uint_eq(request.sample_count, names[_i].samples);
 }
-END_TEST
 
-START_TEST(each_statistic_is_a_series_and_what_has_ended_is_stale)
+TEST(each_statistic_is_a_series_and_what_has_ended_is_stale)
 {
     REQUEST;
     scope(text_free) char *lines = NULL;
@@ -99,9 +98,8 @@ START_TEST(each_statistic_is_a_series_and_what_has_ended_is_stale)
                             "__name__=a_b_maximum job=j 7\n"
                             "__name__=ecs_containerinsights_c_average job=j task_id=1 stale\n");
 }
-END_TEST
 
-START_TEST(of_two_metrics_with_one_name_the_second_is_left_out)
+TEST(of_two_metrics_with_one_name_the_second_is_left_out)
 {
     REQUEST;
 
@@ -110,15 +108,4 @@ START_TEST(of_two_metrics_with_one_name_the_second_is_left_out)
     ck_assert(!add(&request, "A|queue.depth|None|", &three));
     ck_assert_uint_eq(request.sample_count, 0);
     ck_assert(add(&request, "a|QueueDepth|Count|", &three));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("write_request");
-
-    tcase_add_loop_test(tc, names_are_valid_and_labels_sorted, 0, sizeof names / sizeof *names);
-    tcase_add_test(tc, each_statistic_is_a_series_and_what_has_ended_is_stale);
-    tcase_add_test(tc, of_two_metrics_with_one_name_the_second_is_left_out);
-    return run_cases("write_request", tc);
 }

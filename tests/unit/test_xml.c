@@ -44,7 +44,7 @@ static char *print(const ProtobufCMessage *message, enum xml_dialect dialect)
     return (char *)out.base;
 }
 
-START_TEST(a_message_is_printed_as_its_members)
+TEST(a_message_is_printed_as_its_members, .rows = ROWS(rows))
 {
     scope(message_free) ProtobufCMessage *message = NULL;
     scope(problem_free) Command__Problem *problem = NULL;
@@ -56,9 +56,8 @@ START_TEST(a_message_is_printed_as_its_members)
     ck_assert_str_eq(xml, rows[_i].xml);
     free(xml);
 }
-END_TEST
 
-START_TEST(times_are_dates)
+TEST(times_are_dates)
 {
     static const struct {
         int64_t ms;
@@ -82,15 +81,4 @@ START_TEST(times_are_dates)
         ck_assert_str_eq(xml, times[i].xml);
         free(xml);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tc = tcase_create("xml");
-
-    tcase_add_loop_test(tc, a_message_is_printed_as_its_members, 0,
-                        (int)(sizeof rows / sizeof *rows));
-    tcase_add_test(tc, times_are_dates);
-    return run_cases("proto", tc);
 }
