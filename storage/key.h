@@ -14,7 +14,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/endian.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 
 enum {
     KEY_BYTES_MAX = 392, /* Of a repository's image: two names. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 
 /* Colons before the resource: arn:PARTITION:ecs:REGION:ACCOUNT:RESOURCE. */
 enum { ARN_COLONS = 5 };

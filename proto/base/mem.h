@@ -2,7 +2,7 @@
  * Allocation that never fails: running out of memory stops the process. If applying a command
  * failed on one manager alone, its state would differ from the others'; after a restart it applies
  * the log again. In return, every size from outside is checked against a limit first
- * (proto/limits.h).
+ * (proto/limits).
  */
 #pragma once
 

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/cluster_query/query_inner.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 
 #define LETTERS         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define ATTRIBUTE_CHARS LETTERS "0123456789_./\\-"

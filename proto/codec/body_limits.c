@@ -1,7 +1,7 @@
 #include "proto/codec/body_limits.h"
 
 #include "proto/cloudwatch.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/logs.pb-c.h"
 #include "proto/sqs.pb-c.h"
 

@@ -23,7 +23,7 @@ enum json_outcome {
  * something (proto/codec/unsupported.h).
  *
  * Gives *out, for message_free(). Returns JSON_REFUSED and gives *out_problem for text that is not
- * a JSON object in UTF-8 within limits.h, for a value of the wrong type or out of range
+ * a JSON object in UTF-8 within proto/limits, for a value of the wrong type or out of range
  * (SerializationException), and for an unknown enumeration value (InvalidParameterException). */
 int json_parse(const ProtobufCMessageDescriptor *type, struct bytes text, ProtobufCMessage **out,
                Command__Problem **out_problem);

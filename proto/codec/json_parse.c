@@ -23,7 +23,7 @@
 #include "proto/codec/problem.h"
 #include "proto/codec/reader.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 
 enum { DECIMAL = 10, HEX = 16, SEEN_BITS = 64 };
 
@@ -466,7 +466,7 @@ static Command__Problem *read_text(const ProtobufCMessageDescriptor *type, struc
 
 /* ---- what was refused */
 
-/* Whether depth and number of values are within limits.h. Counts brackets and commas outside
+/* Whether depth and number of values are within proto/limits. Counts brackets and commas outside
  * strings; jansson reports text that is not JSON. */
 static bool is_bounded(const char *text, size_t len, unsigned most_values)
 {

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/state.pb-c.h"
 #include "proto/task/task_network.h"
 

@@ -4,7 +4,8 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/rpc.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_network.h"
 

@@ -12,7 +12,7 @@
 #include "proto/state.pb-c.h"
 
 enum task_definition_outcome {
-    TASK_DEFINITION_MALFORMED = 1, /* A size or port is malformed or beyond limits.h. */
+    TASK_DEFINITION_MALFORMED = 1, /* A size or port is malformed or beyond its limit. */
 };
 
 /* Parse a task's size as ECS accepts it: CPU units ("256") or vCPUs (".25 vCPU"); MiB ("512") or

@@ -20,7 +20,7 @@
 #include "proto/codec/problem.h"
 #include "proto/codec/reader.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 
 SCOPED(json_t *, json_decref);
 

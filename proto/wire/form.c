@@ -19,7 +19,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/reader.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/wire/flat.h"
 
 enum { DECIMAL = 10, HEXADECIMAL = 16, NO_TEXT = 0xff };

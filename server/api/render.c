@@ -7,7 +7,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "server/api/page.h"
 
 enum { LOOKED_AT_MAX = 10000 };

@@ -17,7 +17,7 @@
 #include "proto/cluster_query/query.h"
 #include "proto/codec/problem.h"
 #include "proto/command.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/state/tables.h"
 

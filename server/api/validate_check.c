@@ -12,7 +12,9 @@
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/task/task_tags.h"
 

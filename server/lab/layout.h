@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 #include "proto/base/scope.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 
 enum {
     LAYOUT_ZONES_MAX = 9,          /* Letters a to i. */

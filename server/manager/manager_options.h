@@ -8,7 +8,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/limits.h"
 #include "server/disk/disk_options.h"
 #include "server/manager/backups/backup_options.h"
 

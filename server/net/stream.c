@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/net/outflow.h"
 #include "server/net/tcp.h"
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 #include "server/policy/policy_inner.h"
 
 enum { ACTION_CHARS = 256 };

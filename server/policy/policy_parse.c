@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 #include "server/policy/policy_inner.h"
 #include "server/policy/reading.h"
 

@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 
 bool refuse(struct reading *reading, const char *format, ...)
 {

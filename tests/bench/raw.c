@@ -26,6 +26,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/limits/api.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/manager/core/core.h"

@@ -4,7 +4,7 @@
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 #include "proto/discovery.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/secrets.pb-c.h"
 #include "server/api/cloudmap/names.h"

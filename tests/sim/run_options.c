@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/limits/raft.h"
+
 enum {
     JOBS_MAX = 64,
     SEEDS_DEFAULT = 100,

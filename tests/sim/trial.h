@@ -3,7 +3,6 @@
  */
 #pragma once
 
-#include "proto/limits.h"
 #include "tests/sim/swarm.h"
 
 enum { TRIAL_TEXT = 600 };

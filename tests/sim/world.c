@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/base/log.h"
 #include "tests/sim/client_other.h"
 #include "tests/sim/faults.h"

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "proto/base/must.h"
-#include "proto/limits.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_client.h"
 #include "server/net/stream.h"

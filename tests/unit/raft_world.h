@@ -14,7 +14,6 @@
 
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
 #include "server/api/state/tables.h"
 #include "server/manager/raft/raft_node.h"
 #include "tests/unit/cases.h"

@@ -1,5 +1,6 @@
 /* Access keys: made, deleted, forgotten with their authority. */
-#include "proto/limits.h"
+#include "proto/limits/access.h"
+#include "proto/limits/names.h"
 #include "server/api/operator/tables.h"
 #include "tests/unit/apply_world.h"
 

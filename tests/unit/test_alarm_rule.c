@@ -3,7 +3,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "tests/unit/cases.h"
 

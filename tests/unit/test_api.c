@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 
+#include "proto/limits/api.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 

@@ -1,4 +1,5 @@
 /* The Parameter Store's operations, as its clients send them. */
+#include "proto/limits/secrets.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/manager/remote/task_api.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_server.h"

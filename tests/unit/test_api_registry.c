@@ -3,7 +3,7 @@
 
 #include "proto/base/base64.h"
 #include "proto/ecr.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/registry.h"
 #include "server/api/sts/session.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"

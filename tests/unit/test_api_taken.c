@@ -1,7 +1,7 @@
 /* Connections of tasks, which their workers have carried to the API. */
 #include <sys/resource.h>
 
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 

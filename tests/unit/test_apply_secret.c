@@ -1,5 +1,5 @@
 /* ChangeSecret: versions, their stages, repeated requests, and the end of a secret. */
-#include "proto/limits.h"
+#include "proto/limits/secrets.h"
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/tables.h"
 #include "tests/unit/apply_world.h"

@@ -1,5 +1,5 @@
 /* Questions about tasks, from an operator's socket to the worker's files and back. */
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "tests/unit/ask_world.h"
 #include "tests/unit/cases.h"
 

@@ -8,7 +8,6 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/limits.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/secrets.pb-c.h"
 #include "proto/wire/cbor.h"

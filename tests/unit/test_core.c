@@ -1,4 +1,5 @@
 /* What three managers' cores promise together to those who call them (core_world.h). */
+#include "proto/limits/api.h"
 #include "server/api/operator/tables.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"

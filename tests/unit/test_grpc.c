@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/net/grpc/grpc.h"
 #include "tests/unit/cases.h"
 

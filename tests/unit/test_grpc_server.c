@@ -1,6 +1,7 @@
 /* gRPC calls, from client to server and back (grpc_world.h). */
 #include <stdatomic.h>
 
+#include "proto/limits/rpc.h"
 #include "tests/unit/grpc_world.h"
 
 static const struct bytes nothing = {"", 0};

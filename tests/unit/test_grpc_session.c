@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/net/grpc/grpc_session.h"
 #include "tests/interop/grpc_echo.h"
 #include "tests/unit/cases.h"

@@ -11,7 +11,7 @@
 #include "proto/discovery.pb-c.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/elbv2.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/oci.pb-c.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/secrets.pb-c.h"

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "server/worker/logs/log_files.h"
 #include "server/worker/logs/log_stream.h"
 #include "tests/unit/cases.h"

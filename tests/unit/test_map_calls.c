@@ -1,5 +1,5 @@
 /* Watch calls at a leader whose map is large. The core and the gRPC server are stand-ins. */
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/api/ec2/map/map.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_calls.h"

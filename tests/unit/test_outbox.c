@@ -1,6 +1,7 @@
 /* What the leader remembers of messages under way, with real tables: who gets what, when again, and
  * what the next leader knows of it. */
 #include "proto/codec/message.h"
+#include "proto/limits/sns.h"
 #include "server/api/sns/tables.h"
 #include "server/manager/notifications/outbox.h"
 #include "tests/unit/apply_world.h"

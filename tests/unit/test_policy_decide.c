@@ -1,7 +1,7 @@
 /*
  * Who may do what: policies of several kinds, a question, and the answer.
  */
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/policy_world.h"
 

@@ -1,7 +1,6 @@
 /*
  * Which documents are policies, and what is said of the others.
  */
-#include "proto/limits.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/policy_world.h"
 

@@ -1,4 +1,5 @@
 /* Receives in three cores: what they cost while they wait, and when they are answered. */
+#include "proto/limits/api.h"
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/errors.h"
 #include "server/manager/queues/polls.h"

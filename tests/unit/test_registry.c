@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "proto/base/base64.h"
+#include "proto/limits/api.h"
 #include "server/api/sts/session.h"
 #include "server/base/random_bytes.h"
 #include "server/manager/gateway/image_registry.h"

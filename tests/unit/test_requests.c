@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 
 #include "proto/codec/json.h"
+#include "proto/limits/api.h"
 #include "server/manager/http/composed.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"

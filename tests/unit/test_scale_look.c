@@ -1,4 +1,5 @@
 /* From what workers tell to what a service's desired count should be. */
+#include "proto/limits/scaling.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"
 #include "server/api/state/tables_write.h"

@@ -1,4 +1,5 @@
 /* A task's call that comes before the tables show its task, at a leader of three (core_world.h). */
+#include "proto/limits/api.h"
 #include "server/manager/remote/second_look.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_client.h"

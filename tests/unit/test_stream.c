@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/ends.h"
 

@@ -6,7 +6,6 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/limits.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_definition.h"
 #include "tests/unit/cases.h"

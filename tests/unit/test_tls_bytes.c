@@ -1,4 +1,5 @@
 /* Bytes under TLS: in order, bounded, and to the end (tls_world.h). */
+#include "proto/limits/rpc.h"
 #include "tests/unit/tls_world.h"
 
 TEST(bytes_arrive_both_ways_in_the_order_they_were_written)

@@ -1,5 +1,5 @@
 /* Tokens to join with: made, rotated, revoked, forgotten; and whom they let in. */
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tokens.h"
 #include "server/base/random_bytes.h"

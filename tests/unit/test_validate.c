@@ -1,4 +1,5 @@
 /* Requests: which are let through, and what the others are told (validate_world.h). */
+#include "proto/limits/ecs.h"
 #include "tests/unit/validate_world.h"
 
 /* A service with a deploymentConfiguration to be gone on with. */

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/limits.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/ends.h"
 #include "tests/unit/pki.h"

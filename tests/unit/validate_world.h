@@ -12,7 +12,6 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/limits.h"
 #include "server/api/operation.h"
 #include "tests/unit/cases.h"
 

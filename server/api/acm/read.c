@@ -5,6 +5,7 @@
 #include "proto/acm.pb-c.h"
 #include "proto/base/endian.h"
 #include "proto/codec/message.h"
+#include "proto/limits/api.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/names.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "proto/acm.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/certificates.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/names.h"

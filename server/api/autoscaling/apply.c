@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/scaling.h"
 #include "server/api/autoscaling/api.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables.h"

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/state.pb-c.h"
 
 #define SCALING_NAMESPACE "ecs"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/scaling.h"
 #include "server/api/autoscaling/names.h"
 #include "server/api/autoscaling/tables_write.h"
 #include "server/api/autoscaling/targets.h"

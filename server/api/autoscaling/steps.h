@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/limits.h"
+#include "proto/limits/scaling.h"
 #include "proto/scaling.pb-c.h"
 
 enum step_kind {

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
+#include "proto/limits/scaling.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/schedule/schedule.h"
 #include "proto/schedule/time_zone_file.h"

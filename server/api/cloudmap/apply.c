@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/cloud_map.h"
 #include "proto/task/task_network.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"

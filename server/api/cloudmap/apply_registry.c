@@ -1,7 +1,6 @@
 /* Keeps in each Cloud Map service's record the ECS services whose tasks are its instances. */
 #include <string.h>
 
-#include "proto/limits.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/cloudmap/tables_write.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "proto/base/err.h"
+#include "proto/limits/cloud_map.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/cloudmap/tables_write.h"

@@ -4,7 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "proto/discovery.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/cloud_map.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/validate_check.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/api.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/configurations.h"
 #include "server/api/codedeploy/names.h"

@@ -4,6 +4,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/codec/message.h"
+#include "proto/limits/api.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/codedeploy/progress.h"

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/code_deploy.h"
 #include "server/api/codedeploy/api.h"
 #include "server/api/codedeploy/app_spec.h"
 #include "server/api/codedeploy/configurations.h"

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/state.pb-c.h"
 #include "storage/databases.h"
 

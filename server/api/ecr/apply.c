@@ -2,7 +2,7 @@
  * and answers them. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/registry.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"

@@ -6,7 +6,6 @@
 
 #include "proto/base/base64.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"

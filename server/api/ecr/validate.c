@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "proto/ecr.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
+#include "proto/limits/registry.h"
 #include "server/api/ecr/api.h"
 #include "server/api/ecr/names.h"
 

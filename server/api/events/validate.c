@@ -3,6 +3,7 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/limits/ecs.h"
 #include "proto/schedule/schedule.h"
 #include "server/api/events/api.h"
 #include "server/api/events/content/pattern.h"

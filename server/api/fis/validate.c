@@ -1,5 +1,6 @@
 /* The form of the Fault Injection Service's requests. */
 #include "proto/codec/message.h"
+#include "proto/limits/ecs.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/names.h"
 

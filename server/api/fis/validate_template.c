@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/fis/api.h"
 #include "server/api/fis/catalog.h"

@@ -9,7 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/iam.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/documents.h"
 #include "server/api/iam/linked_roles.h"

@@ -1,7 +1,7 @@
 /* ChangeLogs: applies the changes of log groups, and answers them. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/names.h"

@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/logs/firelens.h"
 
 static bool is_valid(const char *name, size_t len)

@@ -1,7 +1,8 @@
 /* Requests of CloudWatch Logs about groups (logs.proto). */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"

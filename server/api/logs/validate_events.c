@@ -1,7 +1,6 @@
 /* Requests of CloudWatch Logs about streams and their events (logs.proto). */
 #include <string.h>
 
-#include "proto/limits.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/events.h"

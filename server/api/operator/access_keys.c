@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"

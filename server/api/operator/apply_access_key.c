@@ -2,7 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/access.h"
+#include "proto/limits/names.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tables_write.h"

@@ -1,7 +1,7 @@
 /* CreateToken, RevokeToken: the tokens with which managers and workers join. */
 #include <errno.h>
 
-#include "proto/limits.h"
+#include "proto/limits/access.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/operator/tables_write.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"

@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/access.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/api.h"
 #include "server/api/validate_check.h"

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/ecs.h"
 #include "proto/schedule/schedule.h"
 #include "proto/schedule/time_zone_file.h"
 #include "server/api/events/api.h"

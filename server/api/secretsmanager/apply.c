@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"

@@ -1,7 +1,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/secrets.h"
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/apply.h"
 #include "server/api/secretsmanager/tables.h"

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
 #include "proto/secrets.pb-c.h"
 #include "server/api/render.h"
 #include "server/api/secretsmanager/api.h"

@@ -5,7 +5,9 @@
 #include <strings.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
+#include "proto/limits/names.h"
+#include "proto/limits/secrets.h"
 #include "proto/secrets.pb-c.h"
 #include "proto/task/secret.h"
 #include "server/api/page.h"

@@ -3,7 +3,10 @@
 
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
+#include "proto/limits/secrets.h"
 #include "proto/secrets.pb-c.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/validate_check.h"

@@ -2,7 +2,7 @@
  * answers them; and removes messages that were delivered. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/sns.h"
 #include "server/api/sns/api.h"
 #include "server/api/sns/apply.h"
 #include "server/api/sns/attributes.h"

@@ -2,7 +2,7 @@
  * sends back the token that the endpoint was sent. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/sns.h"
 #include "server/api/sns/apply.h"
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/messages.h"

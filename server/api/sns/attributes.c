@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/sns.h"
 #include "server/api/sns/filter.h"
 #include "server/api/sqs/names.h"
 #include "server/policy/policy.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/sns.h"
 #include "server/api/events/content/pattern.h"
 
 #define ACCURACY 0.000005 /* SNS compares five digits behind the point. */

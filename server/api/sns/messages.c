@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/limits/sns.h"
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/names.h"
 #include "server/api/sns/publish_write.h"

@@ -11,7 +11,8 @@
 
 enum publish_outcome {
     PUBLISH_NO_TOPIC = 1, /* There is no such topic, or the text is no topic's ARN. */
-    PUBLISH_FULL = 2, /* Too many messages wait (proto/limits.h). It was counted, and dropped. */
+    PUBLISH_FULL =
+        2, /* Too many messages wait (proto/limits/sns.h). It was counted, and dropped. */
 };
 
 struct publication {

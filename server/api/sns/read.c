@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/api.h"
 #include "proto/sns.pb-c.h"
 #include "server/api/page.h"
 #include "server/api/sns/api.h"

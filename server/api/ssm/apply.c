@@ -2,7 +2,7 @@
  * them. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/secrets.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"

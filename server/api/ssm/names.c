@@ -5,7 +5,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 
 char *parameter_arn(const State__Settings *settings, const char *name)
 {

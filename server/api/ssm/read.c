@@ -5,7 +5,8 @@
 
 #include "proto/base/base64.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
+#include "proto/limits/secrets.h"
 #include "proto/parameters.pb-c.h"
 #include "server/api/page.h"
 #include "server/api/render.h"

@@ -3,7 +3,9 @@
 
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
+#include "proto/limits/secrets.h"
 #include "proto/parameters.pb-c.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"

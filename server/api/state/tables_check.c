@@ -11,6 +11,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/operation.h"

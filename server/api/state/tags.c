@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 
 void tags_drop(const struct tag_list *list, const char *key)
 {

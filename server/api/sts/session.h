@@ -9,7 +9,7 @@
 
 #include "proto/base/random.h"
 #include "proto/base/scope.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/state.pb-c.h"
 #include "proto/sts.pb-c.h"
 

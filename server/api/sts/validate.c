@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/sts/api.h"
 #include "server/api/validate_check.h"

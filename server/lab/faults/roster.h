@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
 #include "server/lab/layout.h"
 #include "server/lab/proc.h"

@@ -8,6 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/limits/scaling.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/autoscaling/followed_group.h"
 #include "server/api/autoscaling/names.h"

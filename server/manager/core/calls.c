@@ -10,6 +10,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/api.h"
 #include "server/api/operation.h"
 #include "server/manager/core/core_internal.h"
 #include "server/manager/core/forward.h"

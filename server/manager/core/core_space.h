@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "proto/command.pb-c.h"
-#include "proto/limits.h"
+#include "proto/limits/raft.h"
 
 struct core;
 

@@ -4,6 +4,7 @@
  */
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/ecs.h"
 #include "scheduler/schedule.h"
 #include "server/manager/core/core_internal.h"
 

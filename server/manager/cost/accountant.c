@@ -5,6 +5,7 @@
 
 #include "proto/base/hex.h"
 #include "proto/codec/message.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "proto/task/quantity.h"
 #include "scheduler/view/seqmap.h"

@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "server/api/operator/cost/range.h"
 
 enum series { TASKS = 't', CPU = 'c', MEMORY = 'm', GPU = 'g', RECORDED = 'r' };

@@ -9,7 +9,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "proto/network/map_merge.h"
 #include "server/api/command_build.h"
 #include "server/api/ec2/map/map.h"

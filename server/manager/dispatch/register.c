@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "proto/task/quantity.h"
 #include "server/api/state/tables.h"
 #include "server/manager/dispatch/assignments.h"

@@ -2,6 +2,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/rpc.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/manager/dispatch/assignments.h"

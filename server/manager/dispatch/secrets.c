@@ -6,7 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/secrets.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
 #include "proto/task/task_requires.h"

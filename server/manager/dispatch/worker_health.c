@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/limits/ecs.h"
 
 enum { REPORT_EVERY_MS = 5000 };
 

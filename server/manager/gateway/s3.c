@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/sigv4/canonical.h"
 #include "proto/wire/xml.h"
 #include "server/api/s3/api.h"

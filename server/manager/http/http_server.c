@@ -26,7 +26,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "server/api/s3/api.h"
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"

@@ -5,7 +5,7 @@
 
 #include "proto/codec/body_limits.h"
 #include "proto/codec/json.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/wire/cbor.h"
 #include "proto/wire/form.h"
 #include "proto/wire/xml.h"

@@ -10,7 +10,6 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "proto/limits.h"
 #include "server/api/logs/tables.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"

@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 
 enum {
     MEMBER_KEY_CHARS = 32,

@@ -12,7 +12,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/put.h"
 #include "server/base/log.h"

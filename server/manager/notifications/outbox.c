@@ -6,7 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/sns.h"
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/filter.h"
 

@@ -5,6 +5,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/state/tables.h"
 #include "server/manager/core/core_internal.h"

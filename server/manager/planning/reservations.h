@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "scheduler/placement/pool_reservation.h"
 #include "scheduler/placement/pool_scaling.h"
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
+#include "proto/limits/api.h"
 #include "proto/sqs.pb-c.h"
 #include "server/api/operation.h"
 #include "server/api/sqs/errors.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/render.h"
 
 struct search {

@@ -8,7 +8,7 @@
 
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/base/log.h"
 #include "server/net/tunnel.h"
 

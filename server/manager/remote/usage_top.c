@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/hex.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
 #include "server/api/render.h"
 #include "server/manager/remote/usage_internal.h"
 

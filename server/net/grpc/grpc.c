@@ -6,7 +6,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 
 enum { TIMEOUT_DIGITS = 8 }; /* Most digits of a grpc-timeout. */
 

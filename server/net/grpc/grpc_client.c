@@ -9,7 +9,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/net/address.h"
 #include "server/net/grpc/http2_link.h"
 

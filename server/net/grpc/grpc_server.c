@@ -7,7 +7,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/base/log.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_session.h"

@@ -5,7 +5,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 
 /*
  * A call:

@@ -8,7 +8,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 
 enum {
     FIELD_EXTRA = 32, /* Added for each field: RFC 9113 6.5.2. */

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 
 #include "proto/base/err.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/worker/clock.h"
 #include "server/worker/impair/packets/packets.h"
 #include "server/worker/impair/process_table.h"

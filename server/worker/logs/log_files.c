@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/worker/logs/log_file.h"
 #include "server/worker/release.h"
 

@@ -17,7 +17,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits.h"
+#include "proto/limits/rpc.h"
 #include "server/base/log.h"
 #include "server/net/tunnel.h"
 #include "server/worker/release.h"

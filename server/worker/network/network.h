@@ -21,7 +21,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
 
 enum network_outcome {

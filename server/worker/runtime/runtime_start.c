@@ -7,6 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "proto/limits/rpc.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_override.h"
 #include "server/base/log.h"

@@ -15,7 +15,7 @@
 #include <uv.h>
 
 #include "proto/base/list.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
 #include "server/worker/runtime/ports.h"
 

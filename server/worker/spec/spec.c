@@ -7,7 +7,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"

@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #include "proto/base/scope.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
 
 struct shim_task;

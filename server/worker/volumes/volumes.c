@@ -13,7 +13,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/volume.h"
 #include "server/base/program.h"
 #include "server/worker/images/image_view.h"

@@ -2,6 +2,7 @@
  * changes of states that the leader has found. */
 #include <string.h>
 
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/cloudwatch/alarms/write.h"

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"

@@ -5,7 +5,8 @@
 #include <strings.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/cloudwatch.h"
+#include "proto/limits/ecs.h"
 
 /* A rule is kept as steps of a calculation on a stack: what an operator joins stands before it. */
 enum op { OP_TRUE, OP_FALSE, OP_STATE, OP_NOT, OP_AND, OP_OR };

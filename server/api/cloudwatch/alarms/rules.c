@@ -3,7 +3,7 @@
  * is looked at once. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/write.h"

@@ -1,7 +1,7 @@
 /* An alarm gets into a state: its record, its history, and the messages of its actions. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/cloudwatch/alarms/write.h"

@@ -3,6 +3,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"

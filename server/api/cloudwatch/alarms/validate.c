@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/plan.h"
 #include "server/api/cloudwatch/alarms/rule.h"

@@ -1,5 +1,5 @@
 /* The tags of all resources. EC2 lets them have any characters, which ECS does not. */
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ec2/change/change.h"
 
 enum { RESOURCES_MOST = 1000 };

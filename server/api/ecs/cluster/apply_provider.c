@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"

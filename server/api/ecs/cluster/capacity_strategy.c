@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/fargate.h"
 #include "proto/task/provider.h"
 #include "proto/task/task_network.h"

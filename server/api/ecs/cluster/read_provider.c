@@ -2,7 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/page.h"

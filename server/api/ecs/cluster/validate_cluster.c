@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/validate_check.h"

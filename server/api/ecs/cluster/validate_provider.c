@@ -4,7 +4,8 @@
 #include <strings.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"

@@ -1,5 +1,5 @@
 #include "proto/arn/arn_resource.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"
 

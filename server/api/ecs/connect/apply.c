@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/limits/cloud_map.h"
 #include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"

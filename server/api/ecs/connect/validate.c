@@ -1,7 +1,7 @@
 /* Validates the form of a serviceConnectConfiguration. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"

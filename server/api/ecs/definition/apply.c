@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"

@@ -2,7 +2,8 @@
 #include <string.h>
 
 #include "proto/base/err.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
+#include "proto/limits/names.h"
 #include "server/api/ecs/api.h"
 #include "server/api/page.h"
 #include "server/api/render.h"

@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
+#include "proto/limits/rpc.h"
 #include "proto/task/fargate.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_definition.h"

@@ -7,7 +7,8 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/health_command.h"
 #include "proto/task/task_network.h"
 #include "server/api/validate_check.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"

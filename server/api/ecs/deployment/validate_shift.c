@@ -1,5 +1,5 @@
 /* Deployment strategies that shift traffic: BLUE_GREEN, LINEAR, CANARY. */
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/validate_check.h"
 
 enum {

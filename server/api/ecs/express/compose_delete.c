@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
 

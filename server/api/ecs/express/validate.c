@@ -2,7 +2,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/scaling.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/wanted.h"
 #include "server/api/validate_check.h"

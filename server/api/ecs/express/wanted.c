@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/scaling.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
 #include "server/api/autoscaling/names.h"

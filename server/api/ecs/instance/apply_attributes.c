@@ -4,7 +4,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/attributes.h"
 #include "server/api/ec2/lookup.h"

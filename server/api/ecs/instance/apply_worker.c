@@ -5,7 +5,8 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/names.h"
+#include "proto/limits/rpc.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"

@@ -5,7 +5,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/base/endian.h"
-#include "proto/limits.h"
+#include "proto/limits/api.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/page.h"

@@ -1,4 +1,4 @@
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"
 

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/connect.h"

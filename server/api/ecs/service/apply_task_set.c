@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"

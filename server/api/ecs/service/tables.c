@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "proto/base/err.h"
+#include "proto/limits/ecs.h"
 #include "server/api/state/tables_write.h"
 #include "storage/record.h"
 

@@ -1,5 +1,5 @@
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/service/service.h"

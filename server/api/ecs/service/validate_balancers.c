@@ -1,7 +1,8 @@
 /* Validates the load balancers of services and task sets. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/validate_check.h"
 

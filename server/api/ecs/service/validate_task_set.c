@@ -2,7 +2,7 @@
 
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"
 

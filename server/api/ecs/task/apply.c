@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/codec/problem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_override.h"
 #include "server/api/ec2/attach/task_attachment.h"

@@ -9,7 +9,8 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/task_state.h"
 #include "server/api/ec2/attach/task_attachment.h"
 #include "server/api/ecs/api.h"

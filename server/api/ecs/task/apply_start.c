@@ -5,7 +5,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/efs/efs_volume.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/attributes.h"
 #include "server/api/ec2/attach/task_attachment.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "proto/task/target_health.h"
 #include "server/api/ec2/attach/task_attachment.h"

@@ -1,7 +1,8 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
+#include "proto/limits/names.h"
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
 #include "server/api/validate_check.h"

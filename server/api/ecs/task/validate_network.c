@@ -1,7 +1,7 @@
 /* Validates a task definition's network mode and port mappings. */
 #include <string.h>
 
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
 #include "server/api/validate_check.h"

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "proto/cluster_query/query.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/attributes.h"
 #include "server/api/validate_check.h"
 

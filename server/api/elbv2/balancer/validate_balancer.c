@@ -2,7 +2,6 @@
  * limits. */
 #include <string.h>
 
-#include "proto/limits.h"
 #include "proto/task/task_network.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/attributes.h"

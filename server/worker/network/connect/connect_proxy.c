@@ -14,7 +14,7 @@
 #include <sys/un.h>
 
 #include "proto/base/err.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/service_connect.h"
 #include "server/worker/balancer/haproxy/proxy.h"
 #include "server/worker/clock.h"

@@ -6,7 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
-#include "proto/limits.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_record.h"

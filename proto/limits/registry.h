@@ -1,0 +1,7 @@
+/*
+ * Limits on repositories of images.
+ */
+#pragma once
+
+#define LIMIT_REPOSITORIES_PAGE 1000
+#define LIMIT_IMAGE_TAGS        1000u
