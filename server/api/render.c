@@ -8,6 +8,8 @@
 #include "proto/arn/arn.h"
 #include "proto/base/err.h"
 #include "proto/limits/api.h"
+#include "server/api/ecs/render_shared.h"
+#include "server/api/listing.h"
 #include "server/api/page.h"
 
 enum { LOOKED_AT_MAX = 10000 };

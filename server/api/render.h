@@ -111,63 +111,11 @@ static inline int32_t as_count(uint32_t value)
     return value > INT32_MAX ? INT32_MAX : (int32_t)value;
 }
 
-/* A failures[] entry. Takes arn; copies reason. */
-Ecs__Failure *render_failure(char *arn, const char *reason);
 /* Refuse: what the write has made was removed again before its answer was rendered. */
 int render_gone(struct render *render);
 
-/* The cluster a request names (NULL: "default"); gives *out, on failure too. An unknown one, or for
- * reads a deleted one, is a ClusterNotFoundException, one that is no name an
- * InvalidParameterException. */
-int render_cluster(struct render *render, const char *asked, State__Cluster **out);
-
-/* A task definition; *out is borrowed until the next such call, and NULL if there is none. */
-int render_definition(struct render *render, const char *family, uint32_t revision,
-                      const State__TaskDefinition **out);
-
-/* A worker's status as ECS calls it: "ACTIVE", "DRAINING" or "INACTIVE". Static. */
-const char *render_worker_status(State__WorkerStatus status);
-
-/* The value of a container instance's attribute, or NULL. */
-const char *render_attribute(const State__Worker *worker, const char *name);
-
-/* Does a container instance satisfy an expression? */
-int render_filter(struct txn *txn, const struct query *query, const State__Worker *worker,
-                  bool *out_fits);
-
 /* Results of a walk's `each`. */
 enum { WALK_ON = 0, WALK_STOP = 1 };
-
-/* How a task was asked to run, as ECS calls it; worker: NULL if it is gone. */
-Ecs__LaunchType__Value render_launch_type(const State__Task *task, const State__Worker *worker);
-
-/* A task, and a service with its deployments and events, of the cluster of this name; with its
- * tags if asked for. *out stays NULL if there is no such task. Takes the service's record apart. */
-int render_task(struct render *render, const char *cluster_name, uint64_t task_seq, bool tags,
-                Ecs__Task **out);
-int render_service(struct render *render, const char *cluster_name, State__Service *record,
-                   bool tags, Ecs__Service **out);
-
-/* A task and a container instance as they were when they had these records. Each takes
- * the first record apart, and gives *out. */
-int render_task_as(struct render *render, const char *cluster_name, State__Task *task,
-                   const State__TaskStatus *status, Ecs__Task **out);
-int render_instance_as(struct render *render, const State__Cluster *cluster, State__Worker *worker,
-                       const State__WorkerUsage *usage, Ecs__ContainerInstance **out);
-
-/* A task set of this service. */
-int render_task_set(struct render *render, const char *cluster_name, const State__Service *service,
-                    const State__Deployment *record, bool tags, Ecs__TaskSet **out);
-
-/* The same of a service that CodeDeploy deploys: change what is otherwise there. Takes the revision
- * apart, which may be NULL. */
-int render_code_deploy_set(struct render *render, const State__Service *service,
-                           const State__Deployment *record, State__ServiceRevision *revision,
-                           Ecs__TaskSet *set);
-
-/* The deployment that counts as that of a service which CodeDeploy deploys
- * (ecs/deployment/traffic.h). */
-int render_main_deployment(struct render *render, const State__Service *service, uint64_t *out);
 
 /* Records of the tables, freed when they leave scope. */
 #define RECORD(Type, type)                                                                         \
@@ -190,32 +138,6 @@ RECORD(TaskStatus, task_status);
 RECORD(Worker, worker);
 RECORD(WorkerUsage, worker_usage);
 RECORD(CapacityProvider, capacity_provider);
-
-/* ---- listings */
-
-/* A page of ARNs that is being filled. */
-struct listing {
-    struct render *render;
-    char name[64];    /* Names the listing in its tokens. */
-    uint64_t after;   /* Where it begins. */
-    size_t max;       /* Entries a page. */
-    size_t looked_at; /* Records so far, fitting or not. */
-    uint64_t last;    /* Sequence number of the last of them. */
-    bool more;        /* The walk stopped before the end. */
-    char **arns;      /* Room for max; the response's from the start. */
-    size_t *n_arns;
-};
-
-/* Begin a page of operation `action` within a cluster (seq 0: of everything). */
-int listing_begin(struct listing *listing, struct render *render, const char *action,
-                  uint64_t cluster_seq, const char *next_token, int32_t max);
-/* May another record be looked at? No: the walk must stop before it. A page may also end before
- * it is full, so that a filter that fits little does not make a long transaction. */
-bool listing_goes_on(struct listing *listing);
-/* The record was looked at; arn (takes) is NULL if it does not fit what was asked for. */
-void listing_add(struct listing *listing, uint64_t seq, char *arn);
-/* nextToken, or NULL on the last page. Gives. */
-char *listing_token(const struct listing *listing);
 
 /* Renderer of operations whose response apply or the leader has made: answers with that. */
 int render_managed(struct render *render);

@@ -8,6 +8,7 @@
 #include "server/api/codedeploy/progress.h"
 #include "server/api/codedeploy/tables.h"
 #include "server/api/ecs/deployment/traffic.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/names.h"
 

@@ -6,6 +6,7 @@
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/task/task_network.h"
+#include "server/api/ecs/render_shared.h"
 
 const char *node_addresses_of(const State__Worker *worker)
 {

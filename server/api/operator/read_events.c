@@ -4,6 +4,7 @@
 
 #include "proto/operator.pb-c.h"
 #include "proto/task/task_state.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/events/content/event_json.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"

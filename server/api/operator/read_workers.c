@@ -7,6 +7,7 @@
 #include "proto/network/subnet_set.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
 

@@ -7,6 +7,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 
 /* The position of the name, or where it belongs. */

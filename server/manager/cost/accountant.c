@@ -10,6 +10,7 @@
 #include "proto/task/quantity.h"
 #include "scheduler/view/seqmap.h"
 #include "scheduler/view/textmap.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 #include "server/manager/cost/ledger.h"
 #include "server/manager/remote/usage_internal.h"

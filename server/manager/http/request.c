@@ -9,6 +9,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/raft.h"
 #include "proto/task/exit_codes.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/iam/api.h"
 #include "server/api/sns/api.h"

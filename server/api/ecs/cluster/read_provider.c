@@ -6,6 +6,7 @@
 #include "proto/limits/names.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 

@@ -11,6 +11,7 @@
 #include "proto/task/fargate.h"
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 

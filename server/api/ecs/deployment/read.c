@@ -10,6 +10,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/traffic.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/page.h"
 #include "server/api/render.h"

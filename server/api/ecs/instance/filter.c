@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/task/attributes.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 
 struct groups {

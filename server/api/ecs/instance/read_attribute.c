@@ -8,6 +8,7 @@
 #include "proto/limits/api.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
 

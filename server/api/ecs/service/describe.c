@@ -11,6 +11,7 @@
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
 #include "server/api/render.h"

@@ -5,6 +5,8 @@
 #include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
+#include "server/api/ecs/render_shared.h"
+#include "server/api/listing.h"
 #include "server/api/render.h"
 
 enum { SERVICES_A_PAGE = 10 }; /* ECS ListServices, unless asked for up to 100. */

@@ -6,6 +6,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/api.h"
+#include "server/api/listing.h"
 #include "server/api/render.h"
 
 enum { SERVICES_A_PAGE = 10 }; /* Unless asked for up to 100. */

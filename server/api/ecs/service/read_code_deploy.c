@@ -4,6 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/ecs/deployment/traffic.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/render.h"
 

@@ -5,6 +5,7 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/render.h"
 

@@ -8,6 +8,7 @@
 #include "proto/task/provider.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_state.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/render.h"
 

@@ -3,6 +3,8 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
+#include "server/api/listing.h"
 #include "server/api/render.h"
 
 /* The task of this id, if it is of this cluster; otherwise *out stays NULL. */

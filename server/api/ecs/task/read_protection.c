@@ -3,6 +3,7 @@
 
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 
 static Ecs__ProtectedTask *protected_task(char *arn, const State__TaskStatus *status,

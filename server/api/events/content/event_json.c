@@ -10,6 +10,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/task/provider.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/events/content/envelope.h"
 #include "server/api/events/content/pattern.h"
 #include "server/api/events/names.h"

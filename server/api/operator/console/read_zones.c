@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
+#include "server/api/ecs/render_shared.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
