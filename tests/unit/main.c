@@ -7,7 +7,7 @@
 
 #include "tests/unit/cases.h"
 
-#define DEFAULT_TIMEOUT_S "60" /* Against hanging only: a busy machine is no failure. */
+#define DEFAULT_TIMEOUT_S "120" /* Against hanging only: a busy machine is no failure. */
 
 enum { EXIT_USAGE = 2, EXIT_SKIPPED = 77 };
 

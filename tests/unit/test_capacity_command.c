@@ -82,5 +82,3 @@ TEST(it_gets_no_descriptor_and_no_ignored_signal_of_the_manager)
     signal(SIGPIPE, SIG_IGN);
     ck_assert(!run("kill -PIPE $$; :", 60000, "w1", &backoff));
 }
-
-SUITE(.timeout_s = 60);

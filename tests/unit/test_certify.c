@@ -232,4 +232,4 @@ TEST(every_leader_knows_when_they_end)
     ck_assert(list_says(ends_s));
 }
 
-SUITE(.timeout_s = 120, .set_up = world_up, .tear_down = world_down);
+SUITE(.set_up = world_up, .tear_down = world_down);

@@ -304,4 +304,4 @@ TEST(a_late_answer_is_not_taken_for_that_to_a_call_after_a_restart)
     command__command_result__free_unpacked(renewed.call.result, NULL);
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -82,4 +82,4 @@ TEST(a_full_journal_is_committed)
         ck_assert(has_cluster(&servers[i], "a") && has_cluster(&servers[i], "z"));
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

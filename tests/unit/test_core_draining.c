@@ -186,4 +186,4 @@ TEST(a_worker_is_told_to_stop_a_task_when_that_has_drained)
     world_assigns = NULL;
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -73,4 +73,4 @@ TEST(any_worker_gets_files_once_there_is_a_store)
     ck_assert_uint_eq(starts(), 1);
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -248,4 +248,4 @@ static void tear_down_lives(void)
     tear_down();
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up_lives, .tear_down = tear_down_lives);
+SUITE(.set_up = set_up_lives, .tear_down = tear_down_lives);

@@ -95,4 +95,4 @@ TEST(the_next_leader_knows_too_and_places_elsewhere)
     ck_assert_all_say("no skopeo since");
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -393,4 +393,4 @@ TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
     ck_assert_int_eq(fetched, _i);
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up_old, .tear_down = tear_down);
+SUITE(.set_up = set_up_old, .tear_down = tear_down);

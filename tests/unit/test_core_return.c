@@ -211,4 +211,4 @@ TEST(a_crowd_that_is_back_in_time_does_not_put_off_a_loss)
     start(old);
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -52,4 +52,4 @@ TEST(a_secret_goes_where_a_task_is_to_start_once)
         ck_assert_str_eq(buffer_text(&workers[i].secrets), running_on(i) ? "db=hidden, " : "");
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

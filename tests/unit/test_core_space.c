@@ -207,4 +207,4 @@ TEST(a_map_grows_before_it_is_full)
     world_map_grows = false;
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -386,4 +386,4 @@ TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
     wall_ahead_ms = 0;
 }
 
-SUITE(.timeout_s = 120, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

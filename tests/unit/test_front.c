@@ -328,5 +328,5 @@ TEST(what_a_manager_says_is_read_or_refused, .in = "probe", .rows = ROWS(bodies)
     ck_assert(bodies[_i].whole || health.term == 99);
 }
 
-SUITE(.set_up = set_up, .tear_down = tear_down, .timeout_s = 20);
+SUITE(.set_up = set_up, .tear_down = tear_down);
 CASE("probe");

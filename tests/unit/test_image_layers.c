@@ -426,6 +426,4 @@ static void setup(void)
     put_copier_before_skopeo();
 }
 
-/* 128 layers take a busy machine some time. */
-SUITE(.timeout_s = 60, .set_up = setup, .tear_down = image_world_teardown,
-      .skip = image_world_missing);
+SUITE(.set_up = setup, .tear_down = image_world_teardown, .skip = image_world_missing);

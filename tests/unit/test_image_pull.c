@@ -206,6 +206,4 @@ TEST(a_killed_pull_leaves_nothing_half)
     }
 }
 
-/* On a busy machine skopeo takes its time. */
-SUITE(.timeout_s = 60, .set_up = image_world_setup, .tear_down = image_world_teardown,
-      .skip = image_world_missing);
+SUITE(.set_up = image_world_setup, .tear_down = image_world_teardown, .skip = image_world_missing);

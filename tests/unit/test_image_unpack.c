@@ -307,5 +307,4 @@ static void teardown(void)
     image_world_teardown();
 }
 
-/* On a busy machine skopeo takes its time. */
-SUITE(.timeout_s = 60, .set_up = setup, .tear_down = teardown, .skip = image_world_missing);
+SUITE(.set_up = setup, .tear_down = teardown, .skip = image_world_missing);

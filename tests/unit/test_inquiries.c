@@ -120,13 +120,11 @@ TEST(each_manager_answers)
 
 TEST(who_cannot_be_asked_is_named_at_once)
 {
-    uint64_t begun_ms = uv_now(&loop);
-
     greet(1, 2, false);                                /* Its program is older. */
     inquiries_greeted(managers[1].inquiries, 3, NULL); /* It has gone. */
     ask();
     loop_until(done == 1);
-    ck_assert_uint_lt(uv_now(&loop) - begun_ms, INQUIRY_MS);
+    ck_assert_uint_lt(loop_waited_ms(), INQUIRY_MS / 2);
     ck_assert_ptr_nonnull(answer_of(1));
     ck_assert_ptr_null(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
@@ -160,12 +158,10 @@ TEST(who_is_silent_is_waited_for_so_long)
 
 TEST(what_is_told_needs_a_majority)
 {
-    uint64_t begun_ms = uv_now(&loop);
-
     managers[3].is_silent = true;
     ask_or_tell(true);
     loop_until(done == 1);
-    ck_assert_uint_lt(uv_now(&loop) - begun_ms, INQUIRY_MS);
+    ck_assert_uint_lt(loop_waited_ms(), INQUIRY_MS / 2);
     ck_assert_ptr_nonnull(answer_of(1));
     ck_assert_ptr_nonnull(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
@@ -181,4 +177,4 @@ TEST(what_is_asked_when_it_closes_is_done)
     ck_assert_uint_eq(done, 1);
 }
 
-SUITE(.timeout_s = 20, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

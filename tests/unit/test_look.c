@@ -156,4 +156,4 @@ TEST(a_leader_that_comes_back_is_told_from_where_it_was)
     ck_assert_uint_eq(looks[0].committed, looks[2].committed);
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up_looks, .tear_down = tear_down_looks);
+SUITE(.set_up = set_up_looks, .tear_down = tear_down_looks);

@@ -417,4 +417,4 @@ TEST(closing_in_the_middle_of_everything_leaves_nothing)
     ck_assert(agent_has_reports(agent)); /* Nothing was acknowledged. */
 }
 
-SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

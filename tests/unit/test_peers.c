@@ -478,4 +478,4 @@ TEST(a_record_that_is_none_is_not_dialled)
     ck_assert_int_eq(sides[0].lost, 0);
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -283,4 +283,4 @@ TEST(those_who_are_refused_again_and_again_do_not_fill_the_log)
     ck_assert_int_eq(logged, 10);
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -448,4 +448,4 @@ TEST(a_leader_whose_disk_is_full_leads_no_longer_and_disturbs_nobody)
         ck_assert_str_eq(buffer_text(&servers[i].applied), "one two three ");
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -362,4 +362,4 @@ TEST(a_removed_manager_disturbs_nobody)
     ck_assert_str_eq(buffer_text(&leader()->applied), "one ");
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

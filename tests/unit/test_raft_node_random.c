@@ -320,5 +320,3 @@ TEST(whatever_happens_the_log_is_one_and_goes_on, .rows = SEEDS / 10)
     for (uint64_t seed = (uint64_t)_i * 10 + 1; seed <= (uint64_t)_i * 10 + 10; seed++)
         world(seed);
 }
-
-SUITE(.timeout_s = 60);

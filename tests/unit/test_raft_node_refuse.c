@@ -226,4 +226,4 @@ TEST(a_ticket_for_what_has_been_committed_since_is_not_used)
     ck_assert(!raft_node_snapshot_wanted(first->node, &from, &index));
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -417,4 +417,4 @@ TEST(a_vote_that_comes_late_moves_no_follower) /* Rule 14. */
     is_not_moved_by_a_vote(next_of(leader()), next_of(next_of(leader())));
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -128,4 +128,4 @@ TEST(one_that_has_lost_the_others_goes_on_alone)
     ck_assert_str_eq(buffer_text(&joiner->applied), "one two ");
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

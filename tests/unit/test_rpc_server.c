@@ -507,4 +507,4 @@ TEST(a_lone_leader_with_nothing_to_do_sleeps)
     ck_assert_uint_gt(core_deadline(core), at);
 }
 
-SUITE(.timeout_s = 60, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

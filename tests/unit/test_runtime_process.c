@@ -428,4 +428,4 @@ TEST(without_control_groups_the_memory_of_a_container_is_limited)
     report_free(report);
 }
 
-SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -130,4 +130,4 @@ TEST(a_caller_that_has_gone_gets_no_second_look)
     ck_assert_uint_eq(looked, 1);
 }
 
-SUITE(.timeout_s = 60, .set_up = open_all, .tear_down = close_all);
+SUITE(.set_up = open_all, .tear_down = close_all);

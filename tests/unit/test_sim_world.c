@@ -141,5 +141,3 @@ TEST(a_commit_is_made_or_not_as_the_disk_has_it, .rows = ROWS(cases))
     ck_assert_uint_eq(disk.changes, cases[_i].kept);
     ck_assert_int_eq(env_remove(dir), 0);
 }
-
-SUITE(.timeout_s = 60);

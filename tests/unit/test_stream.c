@@ -74,14 +74,13 @@ static void write_once(uv_prepare_t *prepare)
 TEST(a_write_just_before_the_loop_blocks_leaves_at_once)
 {
     static uv_prepare_t prepare; /* Outlives the test: it closes in tear_down. */
-    uint64_t began = uv_hrtime();
 
     connect_here();
     uv_prepare_init(&loop, &prepare);
     uv_prepare_start(&prepare, write_once);
     loop_until(far.got.len == 20);
     ck_assert_str_eq(buffer_text(&far.got), "at the end of a turn");
-    ck_assert_uint_lt(uv_hrtime() - began, 5000000000u); /* Not when some timer comes by. */
+    ck_assert_uint_lt(loop_waited_ms(), 5000); /* Not when some timer comes by. */
     uv_close((uv_handle_t *)&prepare, NULL);
 }
 

@@ -249,4 +249,4 @@ TEST(who_is_told_so_knows_it)
     tls_free(tls);
 }
 
-SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -256,4 +256,4 @@ TEST(hollow_tasks_are_kept_over_a_restart_too)
     loop_until(reported("1:7 "));
 }
 
-SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -231,4 +231,4 @@ TEST(it_is_enciphered_and_plain_again)
     ck_assert_int_eq(store_open(dir, 5, &store), 0);
 }
 
-SUITE(.timeout_s = 30, .set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = set_up, .tear_down = tear_down);
