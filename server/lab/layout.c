@@ -10,7 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/lab/traffic/latencies.h"
 
 enum { REAL_MANAGER = 1, REAL_WORKER = 2, FACE = 100, BALANCER = 110, BALANCER_NETS = 100 };

@@ -8,7 +8,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/level/level.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/base/option_fields.h"
 #include "server/base/settings.h"
 #include "server/net/tls/authority.h"

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "proto/ecs.pb-c.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/limits/rpc.h"
 #include "proto/network.pb-c.h"
 #include "proto/state.pb-c.h"

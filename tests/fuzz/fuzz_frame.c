@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/must.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/net/grpc/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

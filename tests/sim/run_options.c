@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 
 enum {
     JOBS_MAX = 64,

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/unpacking.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/manager/members/peers.h"
 
 enum {

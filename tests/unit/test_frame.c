@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "proto/base/endian.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/net/grpc/frame.h"
 #include "tests/unit/cases.h"
 

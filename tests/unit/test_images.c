@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 
 #include "proto/base/crc32c.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "tests/unit/core_world.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/operator.pb-c.h"
 #include "server/manager/members/member_changes.h"
 #include "tests/unit/cases.h"

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "proto/base/endian.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/manager/members/peers.h"
 #include "server/net/address.h"
 #include "server/net/grpc/frame.h"

@@ -1,4 +1,4 @@
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "tests/unit/raft_world.h"
 
 TEST(what_is_submitted_is_applied_everywhere_in_order)

@@ -1,6 +1,6 @@
 /* Answers to requests that put and list metrics, of what all managers have said. */
 #include "proto/cloudwatch.pb-c.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/cloudwatch/metric_list.h"
 #include "server/api/cloudwatch/put.h"

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/consensus.h"
 #include "proto/limits/ecs.h"
-#include "proto/limits/raft.h"
 #include "proto/sqs.pb-c.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/attributes.h"

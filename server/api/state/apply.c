@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/task/target_health.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/events/flow/bus_write.h"

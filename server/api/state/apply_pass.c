@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "proto/codec/outline.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/api/operator/api.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"

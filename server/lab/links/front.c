@@ -12,7 +12,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/base/log.h"
 #include "server/lab/links/gate.h"
 #include "server/lab/links/relay.h"

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 
 struct core;

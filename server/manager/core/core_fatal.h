@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 #include "server/manager/core/fatal_note.h"
 

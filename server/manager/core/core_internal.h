@@ -8,8 +8,8 @@
 
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
+#include "proto/limits/consensus.h"
 #include "proto/limits/names.h"
-#include "proto/limits/raft.h"
 #include "scheduler/view/view.h"
 #include "server/api/state/apply.h"
 #include "server/manager/certificates/manager_certificates.h"

@@ -9,7 +9,7 @@
 
 #include "proto/command.pb-c.h"
 #include "proto/level/version.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 
 struct call;

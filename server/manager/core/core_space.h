@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "proto/command.pb-c.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 
 struct core;
 

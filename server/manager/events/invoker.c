@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "scheduler/view/seqmap.h"
 #include "scheduler/view/textmap.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/api/events/content/event_json.h"
 #include "server/api/events/content/pattern.h"
 #include "server/base/log.h"

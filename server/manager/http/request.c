@@ -7,7 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/task/exit_codes.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"

@@ -19,7 +19,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/list.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 #include "server/manager/members/member.h"
 #include "server/manager/members/question.h"

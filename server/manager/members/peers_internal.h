@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/base/list.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/base/log.h"
 #include "server/manager/members/peers.h"
 #include "server/net/grpc/frame.h"

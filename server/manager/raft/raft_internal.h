@@ -6,7 +6,7 @@
 #include <raft.h>
 
 #include "proto/base/rng.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/manager/raft/raft_node.h"
 #include "server/manager/raft/raft_wire.h"
 

@@ -3,7 +3,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/manager/members/member.h"
 
 /* Versions of the messages that this manager understands: what raft.h of 0.22.1 defines. A newer

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
 
 struct core;

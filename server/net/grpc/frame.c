@@ -6,7 +6,7 @@
 #include "proto/base/endian.h"
 #include "proto/base/err.h"
 #include "proto/base/must.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 
 void frame_reader_fini(struct frame_reader *reader)
 {

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/limits/rpc.h"
 #include "server/base/log.h"
 #include "server/worker/session/manager_list.h"

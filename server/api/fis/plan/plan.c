@@ -3,7 +3,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/rng.h"
 #include "proto/codec/message.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "proto/task/provider.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/fis/names.h"

@@ -4,7 +4,7 @@
  * recorded most of it.
  */
 #include "proto/codec/message.h"
-#include "proto/limits/raft.h"
+#include "proto/limits/consensus.h"
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/range.h"
 
