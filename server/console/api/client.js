@@ -1,5 +1,5 @@
 // Calls operations of the managers' APIs, as any other client does.
-import { now } from './manager.js';
+import { now, timeout } from './manager.js';
 
 const TIMEOUT_MS = 30e3;
 const TARGETS = {
@@ -48,7 +48,7 @@ export const cloudwatch = callsOf('monitoring');
 async function post(headers, body) {
     try {
         const response = await fetch('/', {
-            method: 'POST', body, signal: AbortSignal.timeout(TIMEOUT_MS),
+            method: 'POST', body, signal: timeout(TIMEOUT_MS),
             headers: { 'content-type': 'application/x-amz-json-1.1', ...headers,
                        ...readsStale && { 'x-cais-consistency': 'stale' } },
         });

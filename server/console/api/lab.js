@@ -1,12 +1,12 @@
 // Speaks with the lab's own process (server/lab/panel/panel.h), which needs no manager.
-import { manager } from './manager.js';
+import { manager, timeout } from './manager.js';
 
 const ENTRIES_KEPT = 1000;
 
 /** @type {(path: string, question: object) => Promise<any>} */
 async function askLab(path, question) {
     const answer = await fetch(`${manager.labPanel}${path}`,
-        { method: 'POST', body: JSON.stringify(question), signal: AbortSignal.timeout(15e3) })
+        { method: 'POST', body: JSON.stringify(question), signal: timeout(15e3) })
         .then(response => response.json())
         .catch(() => ({ error: `The lab does not answer at ${manager.labPanel}. It has to run, and this page has to ` +
                                'be at the address that `cais lab up` printed. A tunnel needs both ports.' }));

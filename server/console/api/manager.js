@@ -7,13 +7,19 @@ export const manager = {};
 
 let aheadMs = 0;
 
+/**
+ * AbortSignal.timeout(), which the TypeScript of Debian 12 does not declare.
+ * @type {(ms: number) => AbortSignal}
+ */
+export const timeout = ms => /** @type {any} */ (AbortSignal).timeout(ms);
+
 /** The manager's time. Signatures and ages are right by it, whatever the browser's clock says. */
 export const now = () => Date.now() + aheadMs;
 
 /** @param {string} path */
 async function get(path) {
     const sent = Date.now();
-    const response = await fetch(path, { cache: 'no-store', signal: AbortSignal.timeout(5000) });
+    const response = await fetch(path, { cache: 'no-store', signal: timeout(5000) });
     const ahead = Date.parse(response.headers.get('date') ?? '') - sent;
 
     if (!response.ok)

@@ -81,7 +81,7 @@ function priceTable({ prices, currency }) {
     const hourly = rate => rate === undefined ? '–' : money(rate, currency, 6);
 
     return prices.length === 0 ? empty('There is none. ', h('code', 'cais cost prices set'), ' sets them.')
-        : table('Prices', prices, labelOf, {
+        : table('Prices', prices, price => labelOf(price), {
             'For': price => price.launchType || price.zone || price.spot !== undefined ? labelOf(price) : 'All tasks',
             'vCPU.number': price => hourly(price.vcpuHour),
             'GB.number': price => hourly(price.gbHour),

@@ -99,7 +99,7 @@ export function draw(parent, content) {
         const child = children[i];
 
         if (node === next)
-            next = next.nextSibling;
+            next = node.nextSibling;
         else
             parent.insertBefore(node, next);
         if (typeof child !== 'string')

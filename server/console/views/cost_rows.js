@@ -27,7 +27,10 @@ export const labelOf = ({ cluster, service, family, launchType, spot, zone }) =>
     spot !== undefined && (spot ? 'Spot' : 'On demand'), zone,
 ].filter(Boolean).join(' / ') || cluster || 'No zone';
 
-/** What a row weighs: its cost, or without prices what it reserves. @param {CostRow} row */
+/**
+ * What a row weighs: its cost, or without prices what it reserves.
+ * @param {CostRow} row
+ */
 export const amountOf = row => row.cost ?? row.vcpuHours;
 
 /**

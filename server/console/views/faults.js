@@ -61,8 +61,9 @@ export const nodeBoard = status => h('section', h('div.section-head', h('h2', 'M
 
 /** @param {SubmitEvent} event */
 function breakLink(event) {
-    const form = new FormData(/** @type {HTMLFormElement} */ (event.target), event.submitter);
-    const verb = String(form.get('verb')), names = verb === 'delay' ? ['a', 'b', 'ms'] : ['a', 'b'];
+    const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
+    const verb = /** @type {HTMLButtonElement} */ (event.submitter).value;
+    const names = verb === 'delay' ? ['a', 'b', 'ms'] : ['a', 'b'];
 
     event.preventDefault();
     give(verb, names.map(name => String(form.get(name))), { one_way: form.has('one_way') });

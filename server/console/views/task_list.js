@@ -55,7 +55,10 @@ export function taskList(page, of, count) {
     const source = page.watch(() => readTasks({ ...of, ...filter }, count, starts.at(-1)),
         { restMs: ({ next, calls }) => next || calls > 1 ? calls * REST_MS : 0 });
 
-    /** @type {(to: number[], change?: Partial<typeof filter>) => void} */
+    /**
+     * @param {number[]} to
+     * @param {Partial<typeof filter>} [change]
+     */
     function turn(to, change) {
         starts = to;
         Object.assign(filter, change);
