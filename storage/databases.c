@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "storage/env/env.h"
+
 const char *const table_names[TABLE_COUNT] = {
 #define DATABASE(NAME, name) [TABLE_##NAME] = #name,
     DATABASES(DATABASE)
@@ -14,6 +16,77 @@ const char *const meta_state_names[META_STATE_COUNT] = {
     [META_LAST_TASK] = "last/task",         [META_LAST_WORKER] = "last/worker",
     [META_LAST_IDENTITY] = "last/identity", [META_LAST_MESSAGE] = "last/message",
 };
+
+bool table_is_deferred(enum table table)
+{
+    switch (table) {
+    /* Task definitions. */
+    case TABLE_TASK_DEFINITION:
+    case TABLE_FAMILY:
+    /* Tasks, and what counts, indexes or records them. */
+    case TABLE_TASK:
+    case TABLE_TASK_STATUS:
+    case TABLE_TASK_ID:
+    case TABLE_TASK_OF_CLUSTER:
+    case TABLE_TASK_OF_SERVICE:
+    case TABLE_TASK_OF_WORKER:
+    case TABLE_TASK_STOPPED:
+    case TABLE_TOKEN:
+    case TABLE_TOKEN_AGE:
+    case TABLE_CLUSTER_COUNT:
+    case TABLE_WORKER_USAGE:
+    case TABLE_SERVICE: /* Each plan for its tasks changes it. */
+    case TABLE_DEPLOYMENT:
+    case TABLE_SERVICE_EVENT:
+    case TABLE_STATE_CHANGE:
+    case TABLE_NETWORK_MEMBER:
+    case TABLE_NETWORK_CHANGE:
+    /* Messages of queues, */
+    case TABLE_QUEUE_COUNT:
+    case TABLE_QUEUE_MESSAGE:
+    case TABLE_QUEUE_BODY:
+    case TABLE_QUEUE_READY:
+    case TABLE_QUEUE_GROUP:
+    case TABLE_QUEUE_ORDER:
+    case TABLE_QUEUE_TOKEN:
+    case TABLE_QUEUE_TIMER:
+    /* of topics, */
+    case TABLE_TOPIC_MESSAGE:
+    case TABLE_CURSOR:
+    case TABLE_BACKLOG:
+    /* and of the event bus. */
+    case TABLE_BUS:
+    case TABLE_BUS_EVENT:
+    case TABLE_INVOCATION:
+    case TABLE_TARGET_BACKLOG:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Every entry changes Raft's own tables, which are durable through the journal. Counters in
+ * TABLE_META are committed with what they count; the settings in it make their write urgent. */
+static bool is_bookkeeping(enum table table)
+{
+    return table == TABLE_LOG || table == TABLE_META;
+}
+
+bool tables_need_commit(const struct txn *txn)
+{
+    for (enum table table = 0; table < TABLE_COUNT; table++)
+        if (txn_changed_db(txn, table) && !table_is_deferred(table) && !is_bookkeeping(table))
+            return true;
+    return txn_is_urgent(txn);
+}
+
+bool tables_read_was_stale(const struct txn *txn)
+{
+    for (enum table table = 0; table < TABLE_COUNT; table++)
+        if (txn_missed_changes(txn, table) && table_is_deferred(table))
+            return true;
+    return false;
+}
 
 bool record_is_number(enum table table, struct bytes value)
 {

@@ -124,6 +124,17 @@ enum table {
 
 extern const char *const table_names[TABLE_COUNT];
 
+/* A manager commits a write before it answers it, so that all its threads see it. Only the tables
+ * that databases.c lists as deferred may be committed later: they change with every task or
+ * message, and a commit costs two syncs. */
+bool table_is_deferred(enum table table);
+
+/* Has the write transaction changed anything that is not deferred? */
+bool tables_need_commit(const struct txn *txn);
+
+/* Has a read transaction read a deferred table that had uncommitted changes when it began? */
+bool tables_read_was_stale(const struct txn *txn);
+
 /* The records of TABLE_META that are part of the replicated state. All others are the Raft log's
  * (storage/log.h), and each manager has its own. */
 enum meta_state {

@@ -309,19 +309,3 @@ int validate_request(const ProtobufCMessage *request, Command__Problem **out_pro
     *out_problem = check.problem;
     return check.no_id ? VALIDATE_NO_ID : VALIDATE_REFUSED;
 }
-
-/* EC2's DeleteTags takes all tags if it names none. */
-bool operation_changes_tags(const struct operation *operation, const ProtobufCMessage *request)
-{
-    static const char *const names[] = {
-        "tags",         "tag_keys",       "tag_specification",
-        "initial_tags", "propagate_tags", "enable_ecs_managed_tags"};
-
-    if (!operation_writes(operation))
-        return false;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (protobuf_c_message_descriptor_get_field_by_name(request->descriptor, names[i]) &&
-            message_says(request, names[i]))
-            return true;
-    return strstr(operation->name, "Tags") != NULL;
-}

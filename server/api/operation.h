@@ -100,9 +100,6 @@ static inline bool operation_writes(const struct operation *operation)
            operation->way != OPERATION_TELLS;
 }
 
-/* Whether this request gives tags to a resource, or takes some. */
-bool operation_changes_tags(const struct operation *operation, const ProtobufCMessage *request);
-
 /* Whether the audit trail has its calls. */
 static inline bool operation_is_recorded(const struct operation *operation)
 {

@@ -108,6 +108,7 @@ static const char *const names[] = {
     "smtp",
     "smtp-from",
     "smtp-login",
+    "test-commit-delay-ms",
     "token",
     "token-file",
     "user-namespaces",

@@ -15,6 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/crash_handler.h"
 
 enum {
@@ -296,7 +297,7 @@ int guard_read(struct env *env, struct txn **out)
 
     if (mine)
         mine->holds_lock = true;
-    r = env_read(env, out);
+    r = read_stale(env, out);
     if (mine) {
         mine->txn = r == 0 ? *out : NULL;
         mine->holds_lock = false;

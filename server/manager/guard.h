@@ -41,7 +41,8 @@ enum guard_place { GUARD_THREAD, GUARD_CORE };
 bool guard_run(enum guard_place place, const char *what, void (*work)(void *context),
                void *context);
 
-/* env_read() and txn_abort() for work that may be guarded; one transaction at a time. NULL is fine.
+/* read_stale() and txn_abort() for work that may be guarded; one transaction at a time. NULL is
+ * fine.
  */
 int guard_read(struct env *env, struct txn **out);
 void guard_read_end(struct txn *txn);

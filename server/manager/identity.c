@@ -8,6 +8,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/manager/core/visibility.h"
 #include "storage/log.h"
 
 enum {
@@ -38,7 +39,7 @@ static int read_identity(struct txn *txn, struct manager_identity *out)
 int manager_identity_load(struct env *env, struct manager_identity *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn); /* Reads work on a full disk. */
+    int r = read_stale(env, &txn); /* Reads work on a full disk. */
 
     if (r == 0)
         r = log_format_check(txn);
@@ -67,7 +68,7 @@ int manager_identity_restored(struct env *env, char out_cluster[MANAGER_CLUSTER_
 {
     scope(txn_abort) struct txn *txn = NULL;
     const char *cluster;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = log_restored_get(txn, &cluster);

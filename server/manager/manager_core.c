@@ -187,6 +187,7 @@ int manager_open_core(struct manager *manager)
         .journal_bytes = JOURNAL_BYTES,
         .reserve_bytes = RESERVE_BYTES,
         .incoming = manager->store.incoming,
+        .commit_delay_ms = manager->options.commit_delay_ms,
         .election_ms = manager->options.election_ms,
         .raft_heartbeat_ms = manager->options.heartbeat_ms,
         .worker_heartbeat_ms = worker_heartbeat_ms(manager->options.worker_lost_ms),

@@ -72,7 +72,7 @@ static void open_blackout(struct manager *manager)
 static struct api_config api_config(const struct manager *manager)
 {
     return (struct api_config){
-        .door = {manager->core, core_submit, core_status, core_reservations},
+        .door = CORE_DOOR(manager->core),
         .env = manager->store.env,
         .disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL,
         .operator_dir = manager->options.dir,

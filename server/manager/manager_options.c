@@ -11,6 +11,7 @@
 #include "proto/limits/consensus.h"
 #include "server/base/option_fields.h"
 #include "server/base/settings.h"
+#include "server/manager/core/core.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 
@@ -70,6 +71,7 @@ enum {
     OPT_HEARTBEAT,
     OPT_WORKER_LOST,
     OPT_HEALTHY_AFTER,
+    OPT_COMMIT_DELAY,
     OPT_SCALE_OUT_AFTER,
     OPT_SCALE_IN_AFTER,
     OPT_EXPERIMENT_LIMIT,
@@ -221,6 +223,8 @@ const struct argp_option manager_flags[] = {
     {"heartbeat-ms", OPT_HEARTBEAT, "MS", 0, "between a leader's signs of life [50]", 0},
     {"worker-lost-ms", OPT_WORKER_LOST, "MS", 0,
      "silence after which a worker's tasks are replaced [3000]", 0},
+    {"test-commit-delay-ms", OPT_COMMIT_DELAY, "MS", OPTION_HIDDEN,
+     "for tests: how long deferred tables may wait for their commit", 0},
     {"healthy-after-ms", OPT_HEALTHY_AFTER, "MS", 0,
      "a task without health checks counts as healthy when it has been RUNNING so long [40000]", 0},
     {"scale-out-after-ms", OPT_SCALE_OUT_AFTER, "MS", 0,
@@ -307,6 +311,7 @@ static const struct option_field fields[] = {
     {OPT_ELECTION, OPTION_NUMBER, FIELD(election_ms), 50, 60000},
     {OPT_HEARTBEAT, OPTION_NUMBER, FIELD(heartbeat_ms), 5, 10000},
     {OPT_WORKER_LOST, OPTION_NUMBER, FIELD(worker_lost_ms), 1000, 3600000},
+    {OPT_COMMIT_DELAY, OPTION_NUMBER, FIELD(commit_delay_ms), 0, 1000},
     {OPT_HEALTHY_AFTER, OPTION_NUMBER, FIELD(healthy_after_ms), 0, 3600000},
     {OPT_SCALE_OUT_AFTER, OPTION_NUMBER, FIELD(scale_out_after_ms), 1000, 3600000},
     {OPT_EXPERIMENT_LIMIT, OPTION_NUMBER, FIELD(experiment_limit), 0, 100},
@@ -496,6 +501,7 @@ void manager_options_parse(int argc, char **argv, struct manager_options *out)
     *out = (struct manager_options){
         .region = "us-east-1",
         .account = "000000000000",
+        .commit_delay_ms = CORE_COMMIT_DELAY_MS,
         .election_ms = 300,
         .heartbeat_ms = 50,
         .worker_lost_ms = 3000,

@@ -80,6 +80,7 @@ struct manager_options {
     unsigned logs_mb;    /* 0: it keeps no log lines. */
     unsigned metrics_mb; /* 0: no metrics are kept. */
     unsigned metrics_every_ms;
+    unsigned commit_delay_ms;
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned worker_lost_ms;

@@ -8,12 +8,13 @@
 #include "proto/base/mem.h"
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
+#include "server/manager/core/visibility.h"
 #include "storage/log.h"
 
 static int find_damage(struct env *env, uint64_t *out_index)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return r < 0 ? err_up(r) : err_up(log_verify(txn, out_index));
 }
@@ -33,7 +34,7 @@ static int read_format(struct env *env, uint64_t *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct log_identity identity = {0};
-    int r = env ? env_read(env, &txn) : 0;
+    int r = env ? read_stale(env, &txn) : 0;
 
     if (r == 0 && txn)
         r = log_identity_get(txn, &identity);
@@ -58,7 +59,7 @@ static char *other_level(struct env *env)
     State__Settings *settings = NULL;
     uint32_t level = levels_known.highest;
 
-    if (env && env_read(env, &txn) == 0 && table_settings(txn, &settings) == 0)
+    if (env && read_stale(env, &txn) == 0 && table_settings(txn, &settings) == 0)
         level = settings->level;
     if (settings)
         state__settings__free_unpacked(settings, NULL);

@@ -15,6 +15,7 @@
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/members/join.h"
 #include "server/manager/raft/raft_node.h"
 #include "server/manager/start_problem.h"
@@ -44,7 +45,7 @@ static char *unknown_level(struct env *env)
     State__Settings *settings = NULL;
     uint32_t level = levels_known.highest;
 
-    if (env_read(env, &txn) == 0 && table_settings(txn, &settings) == 0)
+    if (read_stale(env, &txn) == 0 && table_settings(txn, &settings) == 0)
         level = settings->level;
     if (settings)
         state__settings__free_unpacked(settings, NULL);
@@ -94,7 +95,7 @@ static bool is_stored(struct env *env, const struct buffer *authority)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
-    bool found = env_read(env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
+    bool found = read_stale(env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
                  settings->ca_certificate.len == authority->len &&
                  memcmp(settings->ca_certificate.data, authority->base, authority->len) == 0;
 
@@ -167,7 +168,7 @@ static int find_authority(struct env *env, struct startup *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = table_settings(txn, &settings);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/statvfs.h>
 
 #include "proto/base/err.h"
@@ -78,6 +79,9 @@ static int begin(struct env *env, unsigned flags, struct txn **out)
 
     txn->env = env;
     env_hold(env);
+    pthread_mutex_lock(&env->lock); /* Before the snapshot is taken: a commit may come between. */
+    memcpy(txn->behind, env->uncommitted, sizeof txn->behind);
+    pthread_mutex_unlock(&env->lock);
     r = env_errno(mdb_txn_begin(env->mdb, NULL, flags, &txn->mdb));
     if (r < 0) {
         env_release(env);
@@ -117,6 +121,11 @@ static bool disk_is_full(const struct env *env)
 
 static void end(struct txn *txn)
 {
+    if (txn->changed) {
+        pthread_mutex_lock(&txn->env->lock);
+        memset(txn->env->uncommitted, 0, sizeof txn->env->uncommitted);
+        pthread_mutex_unlock(&txn->env->lock);
+    }
     value_end(txn);
     env_release(txn->env);
     buffer_fini(&txn->notes);
@@ -148,10 +157,43 @@ bool txn_changed(const struct txn *txn)
     return txn->changed;
 }
 
-static MDB_dbi dbi(const struct txn *txn, size_t db)
+bool txn_changed_db(const struct txn *txn, size_t db)
+{
+    return txn->env->uncommitted[db];
+}
+
+bool txn_missed_changes(const struct txn *txn, size_t db)
+{
+    return txn->accessed[db] && txn->behind[db];
+}
+
+void txn_set_urgent(struct txn *txn)
+{
+    txn->urgent = true;
+}
+
+bool txn_is_urgent(const struct txn *txn)
+{
+    return txn->urgent;
+}
+
+static MDB_dbi dbi(struct txn *txn, size_t db)
 {
     must(db < txn->env->db_count);
+    txn->accessed[db] = true;
     return txn->env->dbs[db];
+}
+
+static void mark_changed(struct txn *txn, size_t db)
+{
+    struct env *env = txn->env;
+
+    txn->changed = true;
+    if (env->uncommitted[db])
+        return;
+    pthread_mutex_lock(&env->lock);
+    env->uncommitted[db] = true;
+    pthread_mutex_unlock(&env->lock);
 }
 
 /* Check the record that a cursor has come to; none is fine. */
@@ -228,8 +270,8 @@ static int put(struct txn *txn, size_t db, struct bytes key, struct bytes value,
     MDB_val v = {.mv_size = value_size(txn->env, value, plain)};
     int r;
 
-    txn->changed = true;
     r = write_errno(txn->env, mdb_put(txn->mdb, dbi(txn, db), &k, &v, flags | MDB_RESERVE));
+    mark_changed(txn, db);
     if (r == 0)
         value_write(txn->env, db, key, value, plain, v.mv_data);
     value_forget(txn);
@@ -263,7 +305,7 @@ int txn_del(struct txn *txn, size_t db, struct bytes key)
 
     if (rc == MDB_NOTFOUND)
         return ENV_ABSENT;
-    txn->changed = true;
+    mark_changed(txn, db);
     return err_new(write_errno(txn->env, rc));
 }
 
@@ -370,7 +412,7 @@ int cursor_last(struct cursor *cursor, struct bytes *out_key, struct bytes *out)
 
 int cursor_del(struct cursor *cursor)
 {
-    cursor->txn->changed = true;
+    mark_changed(cursor->txn, cursor->db);
     return err_new(write_errno(cursor->txn->env, mdb_cursor_del(cursor->mdb, 0)));
 }
 

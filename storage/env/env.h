@@ -95,6 +95,17 @@ void txn_abort(struct txn *txn); /* Takes txn. NULL is fine. */
 /* Has anything been stored or removed in this transaction? */
 bool txn_changed(const struct txn *txn);
 
+/* Has the write transaction changed this database? */
+bool txn_changed_db(const struct txn *txn, size_t db);
+
+/* Has a read transaction read this database without its newest changes, because the write
+ * transaction had not committed them when the reader began? */
+bool txn_missed_changes(const struct txn *txn, size_t db);
+
+/* A mark on the write transaction, for the writer: its changes should not wait for their commit. */
+void txn_set_urgent(struct txn *txn);
+bool txn_is_urgent(const struct txn *txn);
+
 /* Space used and space mapped, in bytes. */
 void env_size(struct env *env, size_t *out_used, size_t *out_map);
 

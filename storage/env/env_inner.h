@@ -28,6 +28,8 @@ struct env {
     bool alone;            /* A thread holds it alone, or waits to. */
     bool map_full;         /* What the writer last lacked space in: the map, not the disk. */
     struct list pictures;  /* Changed under the lock. */
+    /* Databases that the write transaction has changed. The writer changes this under the lock. */
+    bool uncommitted[DATABASES_MAX];
 
     char *dir;
     MDB_env *mdb;
@@ -44,8 +46,12 @@ struct txn {
     MDB_txn *mdb;
     struct env *env;
     bool changed;
+    bool urgent;
     bool replayed;       /* It began with what the journal holds. */
     struct buffer notes; /* What txn_secure will write. */
+
+    bool behind[DATABASES_MAX];   /* env->uncommitted, when this transaction began. */
+    bool accessed[DATABASES_MAX]; /* Databases that it has used. */
 
     /* env_value.c: what reading enciphered values needs. */
     struct sealer *sealer; /* The environment's, or lent. NULL: nothing is enciphered. */

@@ -274,6 +274,7 @@ static void open_core(struct node *node, unsigned number)
         .account = "000000000000",
         .env = node->env,
         .journal_bytes = 4 << 20,
+        .commit_delay_ms = CORE_COMMIT_DELAY_MS,
         .election_ms = ELECTION_MS,
         .raft_heartbeat_ms = HEARTBEAT_MS,
         .worker_heartbeat_ms = 1000,

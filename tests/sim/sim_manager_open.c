@@ -220,6 +220,7 @@ static int open_core(struct sim_manager *manager)
         .reserve_bytes = (uint64_t)plan->reserve_mb << 20,
         .incoming = manager->incoming,
         .keep_entries = plan->keep_entries,
+        .commit_delay_ms = CORE_COMMIT_DELAY_MS,
         .election_ms = plan->election_ms,
         .raft_heartbeat_ms = plan->raft_heartbeat_ms,
         .worker_heartbeat_ms = plan->worker_heartbeat_ms,

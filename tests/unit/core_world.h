@@ -125,6 +125,7 @@ static inline void start(struct server *server)
         .reserve_bytes = server->reserve_bytes,
         .incoming = server->incoming,
         .keep_entries = world_keep_entries,
+        .commit_delay_ms = CORE_COMMIT_DELAY_MS,
         .election_ms = 300,
         .raft_heartbeat_ms = 50,
         .worker_heartbeat_ms = 1000,

@@ -15,16 +15,6 @@ TEST(a_write_to_any_manager_is_on_every_manager)
     }
 }
 
-TEST(what_was_applied_is_visible_a_few_milliseconds_later)
-{
-    struct server *asker = follower();
-
-    create_cluster(asker, "mine"); /* Collected in the very turn of the answer. */
-    run(20);
-    ck_assert(has_cluster(asker, "mine"));
-    ck_assert(has_cluster(leader(), "mine"));
-}
-
 TEST(a_new_cluster_shows_its_settings_with_its_first_answer)
 {
     scope(txn_abort) struct txn *txn = NULL;

@@ -37,6 +37,16 @@ static void crash_and_restart(struct server *server)
     start(server);
 }
 
+/* Task definitions are deferred, so they are answered before their commit. */
+static bool has_web(struct server *server, uint32_t revision)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+
+    ck_assert_int_eq(env_read(server->env, &txn), 0);
+    return table_task_definition(txn, "web", revision, &definition) == 0;
+}
+
 TEST(an_applied_tail_that_was_not_committed_is_applied_again)
 {
     struct server *first = leader();
@@ -44,42 +54,42 @@ TEST(an_applied_tail_that_was_not_committed_is_applied_again)
 
     run(50);
     core_status(first->core, &before);
-    create_cluster(first, "tail");
-    ck_assert(!has_cluster(first, "tail")); /* Acknowledged, and in no commit of this manager. */
+    register_web(first, 128);
+    ck_assert(!has_web(first, 1)); /* Acknowledged, and in no commit of this manager. */
     crash_and_restart(first);
     core_status(first->core, &after);
     ck_assert_uint_eq(after.applied_index, before.applied_index);
     ck_assert_uint_gt(after.last_index, before.last_index);
     run_until(has_leader, 3000);
     run(200);
-    ck_assert(has_cluster(first, "tail")); /* tear_down compares the tables of all. */
+    ck_assert(has_web(first, 1)); /* tear_down compares the tables of all. */
 }
 
 /* Entries, too, are in no commit then: only in the journals. */
 TEST(what_was_acknowledged_survives_a_power_cut_of_all)
 {
     run(50);
-    create_cluster(leader(), "kept");
+    register_web(leader(), 128);
     for (size_t i = 0; i < CORES; i++) {
-        ck_assert(!has_cluster(&servers[i], "kept"));
+        ck_assert(!has_web(&servers[i], 1));
         crash_and_restart(&servers[i]);
     }
     run_until(has_leader, 3000);
     run(200);
     for (size_t i = 0; i < CORES; i++)
-        ck_assert(has_cluster(&servers[i], "kept"));
+        ck_assert(has_web(&servers[i], 1));
 }
 
 TEST(a_full_journal_is_committed)
 {
-    for (char name[] = "a"; name[0] <= 'z'; name[0]++) /* A page each: more than there is room. */
-        create_cluster(leader(), name);
+    for (int i = 0; i < 26; i++) /* A page each: more than there is room. */
+        register_web(leader(), 128);
     run(50);
     crash_and_restart(leader());
     run_until(has_leader, 3000);
     run(200);
     for (size_t i = 0; i < CORES; i++)
-        ck_assert(has_cluster(&servers[i], "a") && has_cluster(&servers[i], "z"));
+        ck_assert(has_web(&servers[i], 1) && has_web(&servers[i], 26));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

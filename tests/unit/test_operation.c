@@ -240,22 +240,6 @@ TEST(a_request_names_the_first_operation_that_takes_it)
     ck_assert_ptr_null(operation_of_request(&command__command__descriptor));
 }
 
-TEST(a_task_gets_tags_by_a_list_or_by_inheritance)
-{
-    const struct operation *run_task = operation_named("RunTask");
-    Ecs__RunTaskRequest request = ECS__RUN_TASK_REQUEST__INIT;
-    Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
-
-    request.tags = tags;
-    ck_assert(!operation_changes_tags(run_task, &request.base)); /* An empty list. */
-    request.n_tags = 1;
-    ck_assert(operation_changes_tags(run_task, &request.base));
-    request.n_tags = 0;
-    request.has_propagate_tags = true;
-    request.propagate_tags = ECS__PROPAGATE_TAGS__VALUE__TASK_DEFINITION;
-    ck_assert(operation_changes_tags(run_task, &request.base));
-}
-
 static void prepare(void)
 {
     operation_targets_init(&targets);

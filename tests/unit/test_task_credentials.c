@@ -25,6 +25,7 @@ static struct manager_link *worker_link;
 static Worker__RegisterRequest identity;
 static struct metadata_credentials *credentials;
 static uint64_t short_lived; /* Not 0: such credentials are given out, and counted. */
+static bool is_follower;
 static struct buffer answer;
 static unsigned status;
 
@@ -45,14 +46,37 @@ static void give_short(struct grpc_call *call)
     grpc_reply(call, (struct bytes){packed.base, len});
 }
 
+/* Make what was written visible to readers, and begin to write again. */
+static void commit(void)
+{
+    ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
+    ck_assert_int_eq(env_write(w.env, &w.txn), 0);
+}
+
+static void commit_for_reader(struct core *core, struct call *call)
+{
+    (void)core;
+    commit();
+    call->outcome = CALL_DONE;
+    call->done(call);
+}
+
+static void get_status(struct core *core, struct core_status *out)
+{
+    (void)core;
+    *out = (struct core_status){.ready = !is_follower};
+}
+
 static void called(void *context, struct grpc_call *call, const char *path, struct bytes message)
 {
+    const struct core_door door = {.submit = commit_for_reader, .status = get_status};
+
     (void)context;
     ck_assert_str_eq(path, "/worker.Dispatcher/Credentials");
     if (short_lived)
         give_short(call);
     else
-        task_credentials_called(w.env, call, message, true);
+        task_credentials_called(&door, w.env, call, message);
 }
 
 static void put_settings(void)
@@ -104,13 +128,6 @@ static void fill_tables(void)
     put_settings();
     put_role(TRUST("ecs-tasks.amazonaws.com"));
     give_role(7, "arn:aws:iam::000000000000:role/web");
-}
-
-/* Make what was written visible to readers, and begin to write again. */
-static void commit(void)
-{
-    ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
-    ck_assert_int_eq(env_write(w.env, &w.txn), 0);
 }
 
 /* ---- the worker */
@@ -232,6 +249,20 @@ TEST(a_task_has_credentials_of_its_role)
     ck_assert_str_eq(session->id, "AROAWEB");
     ck_assert_str_eq(session->name, id_of(7));
     ck_assert_str_eq(ask(7), first); /* They are kept. */
+}
+
+TEST(a_task_whose_start_is_not_committed_yet_has_credentials)
+{
+    ask_once(7);
+    ck_assert_uint_eq(status, 200);
+}
+
+TEST(a_follower_refuses_no_task_for_good)
+{
+    is_follower = true;
+    commit();
+    ask_once(9);
+    ck_assert_uint_eq(status, 503);
 }
 
 TEST(who_has_none_is_told_why)

@@ -257,7 +257,6 @@ int apply_change_repository(struct apply *a, const void *message)
 {
     const Command__ChangeRepository *body = message;
 
-    apply_changed(a, CHANGE_ACCESS, 0);
     switch (body->request_case) {
     case COMMAND__CHANGE_REPOSITORY__REQUEST_CREATE_REPOSITORY:
         return out_up(create(a, body->create_repository));

@@ -180,7 +180,6 @@ static int create(struct apply *a, const Command__ChangeSecret *body)
         return r < 0 ? err_up(r)
                      : out_up(meet_known(a, secret, request->client_request_token, &put));
     secret = new_secret(a, request, body->suffix);
-    apply_changed(a, CHANGE_ACCESS, 0); /* Policies may name the suffix of its ARN. */
     r = tags_put(a, &(struct tag_list){&secret->tags, &secret->n_tags}, request->tags,
                  request->n_tags);
     if (r == 0 && put.id)

@@ -80,7 +80,6 @@ static int add_topic(struct apply *a, const Sns__CreateTopicRequest *request)
     topic->created_ms = a->now_ms;
     for (size_t i = 0; i < request->n_attributes; i++)
         attributes_put(&list, request->attributes[i]->key, request->attributes[i]->value);
-    apply_changed(a, CHANGE_ACCESS, 0);
     if (r == 0)
         r = tags_put(a, &(struct tag_list){&topic->tags, &topic->n_tags}, request->tags,
                      request->n_tags);
@@ -143,7 +142,6 @@ static int drop(struct apply *a, const Sns__DeleteTopicRequest *request)
                 : TABLE_ABSENT;
 
     apply_answer(a, &response.base);
-    apply_changed(a, CHANGE_ACCESS, 0);
     if (r == 0)
         r = drop_subscriptions(a, topic->name);
     if (r == 0)
@@ -163,7 +161,6 @@ static int set_attribute(struct apply *a, const Sns__SetTopicAttributesRequest *
         return out_up(r);
     attributes_put(&(struct attribute_list){&topic->attributes, &topic->n_attributes},
                    request->attribute_name, request->attribute_value);
-    apply_changed(a, CHANGE_ACCESS, 0);
     apply_answer(a, &response.base);
     return err_up(table_put_topic(a->txn, topic));
 }

@@ -18,7 +18,6 @@ int apply_open_queue(struct apply *a, const char *url, struct store *out)
 int apply_modified_queue(struct store *store)
 {
     store->queue->modified_ms = store->a->now_ms;
-    apply_changed(store->a, CHANGE_ACCESS, 0);
     return err_up(table_put_queue(store->a->txn, store->queue));
 }
 
@@ -155,8 +154,6 @@ static int add_queue(struct apply *a, const Sqs__CreateQueueRequest *request)
         r = set_attributes(a, queue, request->attributes, request->n_attributes);
     if (r == 0)
         r = set_tags(a, queue, request->initial_tags, request->n_initial_tags);
-    if (*queue->policy)
-        apply_changed(a, CHANGE_ACCESS, 0);
     return r == 0 ? err_up(begin_empty(a, queue, &none)) : out_up(r);
 }
 
@@ -210,7 +207,6 @@ static int apply_delete(struct apply *a, const void *message)
     if (r != 0)
         return out_up(r);
     apply_changed(a, CHANGE_QUEUE, store.queue->id);
-    apply_changed(a, CHANGE_ACCESS, 0);
     r = table_del_queue(a->txn, store.queue->name);
     return r < 0 ? err_up(r) : err_up(abandon(&store));
 }

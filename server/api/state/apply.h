@@ -26,7 +26,6 @@ enum change_kind {
     CHANGE_QUEUE,   /* id of a queue: more can be received from it, or it is gone */
     CHANGE_QUEUE_FILLING,     /* seq of a queue that is nearly full now; 0: all together are */
     CHANGE_QUEUE_UNDELIVERED, /* 0: a queue did not get a topic's message */
-    CHANGE_ACCESS, /* 0: what callers are judged by: keys, identities, any policy, repositories */
 };
 
 /* With CHANGE_TASK: the task after the command, so that nobody has to read it again. */

@@ -25,6 +25,7 @@ int table_put_settings(struct txn *txn, const State__Settings *settings)
     struct key key;
 
     meta_key(&key, meta_state_names[META_SETTINGS]);
+    txn_set_urgent(txn); /* The rest of TABLE_META may wait for its commit. */
     return err_up(record_put(txn, TABLE_META, &key, &settings->base));
 }
 

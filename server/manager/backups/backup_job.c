@@ -7,6 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/base/utf8.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 
 enum { EVERY_MS = 1000, PAUSE_LEAST_MS = 2000, PAUSE_MOST_MS = 10 * 60 * 1000 };
@@ -14,7 +15,7 @@ enum { EVERY_MS = 1000, PAUSE_LEAST_MS = 2000, PAUSE_MOST_MS = 10 * 60 * 1000 };
 int backups_read(struct env *env, State__Backups **out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return err_up(r < 0 ? r : table_backups(txn, out));
 }

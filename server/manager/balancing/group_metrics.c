@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/json.h"
 #include "server/api/elbv2/targets.h"
+#include "server/manager/core/visibility.h"
 
 struct group {
     char *labels;
@@ -120,7 +121,7 @@ int group_metrics(struct group_traffic *traffic, struct env *env, struct buffer 
 {
     struct reading reading = {.traffic = traffic};
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     reading.txn = txn;
     if (r == 0)

@@ -16,6 +16,7 @@
 #include "server/base/log.h"
 #include "server/manager/balancing/group_traffic.h"
 #include "server/manager/balancing/verdicts.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/net/tls/identity.h"
 
@@ -183,7 +184,7 @@ static int look(struct node_calls *calls)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
-    int r = env_read(calls->config.env, &txn);
+    int r = read_stale(calls->config.env, &txn);
 
     if (r == 0)
         r = table_settings(txn, &settings);
@@ -285,7 +286,7 @@ static uint64_t seq_of(const struct node_calls *calls, const char *worker_id, ui
     scope(worker_record_free) State__Worker *worker = NULL;
     uint64_t seq;
 
-    if (env_read(calls->config.env, &txn) != 0 || table_worker_seq(txn, worker_id, &seq) != 0 ||
+    if (read_stale(calls->config.env, &txn) != 0 || table_worker_seq(txn, worker_id, &seq) != 0 ||
         table_worker(txn, seq, &worker) != 0)
         return 0;
     return worker->session == session ? seq : 0;

@@ -12,6 +12,7 @@
 #include "server/api/cloudwatch/alarms/text.h"
 #include "server/api/render.h"
 #include "server/manager/controllers/alarm_points.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/metrics/metrics.h"
 
 enum { MINUTE_MS = 60000 };
@@ -103,7 +104,7 @@ static int add_due(void *context, const State__Alarm *alarm)
 static int find_due(struct look *look, struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return r < 0 ? err_up(r) : err_up(table_alarms(txn, false, "", add_due, look));
 }

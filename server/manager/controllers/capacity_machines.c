@@ -10,6 +10,7 @@
 #include "server/api/ecs/instance/idle.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
+#include "server/manager/core/visibility.h"
 
 struct look {
     const char *pool;
@@ -127,7 +128,7 @@ int capacity_machines_read(struct env *env, const struct managed_pool *pool, uin
 {
     struct look look = {pool->name, wall_ms, out};
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = table_workers(txn, pool->cluster_seq, 0, each_worker, &look);

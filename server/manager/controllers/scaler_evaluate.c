@@ -17,6 +17,7 @@
 #include "server/api/render.h"
 #include "server/manager/controllers/scaler_alarms.h"
 #include "server/manager/controllers/scaler_backlog.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
 
 #define GROUP_OF_SERVICES "service:"
@@ -200,7 +201,7 @@ static bool any_follows_alarms(const struct look *look)
 static int read_tables(struct look *look, struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     look->txn = txn;
     if (r == 0)

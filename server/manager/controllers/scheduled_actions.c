@@ -11,6 +11,7 @@
 #include "server/api/autoscaling/tables.h"
 #include "server/api/render.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 
 enum { SECOND_MS = 1000 };
 
@@ -142,7 +143,7 @@ int scheduled_actions_look(struct scheduled_actions *actions, struct env *env, u
 {
     struct look look = {.before = &actions->known, .now_ms = wall_ms};
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = table_scalings(txn, 0, add_due, &look);

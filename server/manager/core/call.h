@@ -5,8 +5,8 @@
  * the change (on the leader), or hands the call to the leader (on a follower), or confirms a read
  * index; when the outcome is known it calls `done` once, on the core's thread: `done` must only
  * hand the call back to its thread. For a read, what it asks for is visible to read transactions by
- * then: the thread opens one and renders the answer. What a write has made may not be visible yet
- * (docs/dev/decisions/0013): `collect` takes it from the core's own transaction.
+ * then: the thread opens one and renders the answer. What a write has put into deferred tables may
+ * not be visible yet (visibility.h): `collect` takes it from the core's own transaction.
  */
 #pragma once
 
@@ -31,7 +31,7 @@ enum call_outcome {
 
 struct call {
     struct list link;                  /* The core's while submitted. */
-    const struct operation *operation; /* NULL: a read that another manager forwarded. */
+    const struct operation *operation; /* NULL: a read that is no API call of this manager. */
     bool write;                        /* Proposes a command; otherwise confirms a read. */
     bool stale;                        /* A read of this manager's own state is enough. */
     const ProtobufCMessage *request;   /* Borrowed until done. Writes only. */
@@ -42,7 +42,7 @@ struct call {
     /* Of an operation that polls, on the core's thread: has its client gone? May be NULL. */
     bool (*is_abandoned)(struct call *call);
     bool in_turn; /* A read for the core itself, which needs no commit to see what was applied. */
-    bool changes_tags; /* Policies go by them: other threads see this write when it is done. */
+    bool unconfirmed;  /* A read that a leader answers without asking whether it still leads. */
     uint64_t wall_ms;  /* When it came, which may be after its turn has begun; 0: no matter. */
     const void *owner; /* Who wants to hear of is_followed; NULL: nobody. */
 
@@ -92,3 +92,13 @@ void core_status(struct core *core, struct core_status *out);
 /* Append lines for /metrics that say how much of each pool is in use; only a leader knows. From any
  * thread. */
 void core_reservations(struct core *core, struct buffer *out);
+
+/* The way to a core for other threads: the functions above, or a test's own. */
+struct core_door {
+    struct core *core;
+    void (*submit)(struct core *core, struct call *call);
+    void (*status)(struct core *core, struct core_status *out);
+    void (*reservations)(struct core *core, struct buffer *out); /* NULL: there are none. */
+};
+
+#define CORE_DOOR(core) ((struct core_door){(core), core_submit, core_status, core_reservations})

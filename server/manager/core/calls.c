@@ -113,8 +113,6 @@ static void call_applied(struct core *core, struct proposal *proposal,
 
 void call_collect(struct core *core, struct call *call, const Command__CommandResult *result)
 {
-    if (call->changes_tags && result && !result->problem)
-        core->reader_waits = true;
     if (call->collect && result && !result->problem)
         call->collect(call, result, core->txn);
 }

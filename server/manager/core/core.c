@@ -59,13 +59,6 @@ static int take_inbox(struct core *core)
 
 /* ---- apply */
 
-/* Other threads go by these without a read of the core's. A cluster's first level comes with its
- * settings and its authority. */
-static bool is_shown_at_once(enum change_kind kind)
-{
-    return kind == CHANGE_ACCESS || kind == CHANGE_LEVEL;
-}
-
 static int follow_changes(struct core *core, uint64_t index)
 {
     const struct feed_time time = core_feed_time(core);
@@ -77,8 +70,6 @@ static int follow_changes(struct core *core, uint64_t index)
             r = core_take_level(core, core->changes.items[i].seq);
         if (core->changes.items[i].kind == CHANGE_DIFFERS)
             r = core_fatal_differs(core, index);
-        if (is_shown_at_once(core->changes.items[i].kind))
-            core->reader_waits = true;
         if (r == 0)
             r = queues_changed(core, index, &core->changes.items[i]);
     }

@@ -25,6 +25,8 @@
 
 struct core;
 
+enum { CORE_COMMIT_DELAY_MS = 20 }; /* The commit_delay_ms of managers. */
+
 /* A log entry that ended a manager while it was applied. Index 0: none. */
 struct fatal_entry {
     uint64_t index, term;
@@ -51,6 +53,8 @@ struct core_config {
     const char *incoming;   /* Directory beside env's, for a snapshot that is fetched from another
                                manager. Borrowed for good. NULL: none is ever fetched. */
     uint64_t keep_entries;  /* As raft_node_config has it. */
+    unsigned commit_delay_ms; /* How long changes of deferred tables may wait for their commit
+                                 (visibility.h); up to 100 ms more under load. 0: not at all. */
     unsigned election_ms;
     unsigned raft_heartbeat_ms;
     unsigned worker_heartbeat_ms; /* The longest that a worker's Pull waits for news. */

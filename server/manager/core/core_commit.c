@@ -7,12 +7,11 @@
  *     from it at once: a crash loses the tables' newest state, and applying makes the same again.
  * S3  Other threads see what was committed, and only that: a read that was promised an index is
  *     handed back when it is visible, and what they see never goes back, not even over a crash.
- *     They judge callers without such a promise, so changes of access, of tags and of the level
- *     are committed in their own turn.
+ * S4  A turn that changes a table which is not deferred (storage/databases.h) commits before
+ *     anything leaves. Threads that read deferred tables choose whether to wait (visibility.h).
  *
- * So a turn keeps its transaction open for the next one. That saves a commit for each write, and
- * bounds what S3 hides by keep_until_ms() and KEEP_ENTRIES. A journal that is full asks for a
- * commit, too.
+ * Any other turn keeps its transaction open for the next one. That saves a commit for each write.
+ * keep_until_ms() and KEEP_ENTRIES bound the delay, and a full journal asks for a commit, too.
  */
 #include <errno.h>
 #include <string.h>
@@ -20,10 +19,10 @@
 #include "proto/base/err.h"
 #include "server/base/log.h"
 #include "server/manager/core/core_internal.h"
+#include "storage/databases.h"
 
 enum {
-    KEEP_MS = 20,
-    KEEP_MORE_MS = 100, /* Most that changes add to KEEP_MS. */
+    KEEP_MORE_MS = 100, /* Most that changes add to the commit delay. */
     KEEP_CHANGES = 10,  /* Changes or entries that add 1 ms: committing them takes longer. */
     KEEP_ENTRIES = 4096,
     ROOM_MS = 100,       /* Between looks at how full the map is. */
@@ -40,7 +39,8 @@ static uint64_t keep_until_ms(const struct core *core)
     uint64_t entries = raft_node_applied_index(core->raft) - core->visible_index;
     uint64_t more_ms = (core->kept_changes + entries) / KEEP_CHANGES;
 
-    return core->kept_since_ms + KEEP_MS + (more_ms < KEEP_MORE_MS ? more_ms : KEEP_MORE_MS);
+    return core->kept_since_ms + core->config.commit_delay_ms +
+           (more_ms < KEEP_MORE_MS ? more_ms : KEEP_MORE_MS);
 }
 
 /* Has the transaction been open for long enough, by entries or by time? */
@@ -48,14 +48,15 @@ static bool has_kept_enough(const struct core *core)
 {
     if (!txn_changed(core->txn))
         return false;
-    return raft_node_applied_index(core->raft) >= core->visible_index + KEEP_ENTRIES ||
+    return core->config.commit_delay_ms == 0 ||
+           raft_node_applied_index(core->raft) >= core->visible_index + KEEP_ENTRIES ||
            (core->kept_since_ms != 0 && core->now_ms >= keep_until_ms(core));
 }
 
 static bool commit_is_due(const struct core *core)
 {
     return raft_node_must_show(core->raft) || core->commit_wanted || core->reader_waits ||
-           has_kept_enough(core);
+           tables_need_commit(core->txn) || has_kept_enough(core);
 }
 
 bool core_must_settle(const struct core *core)

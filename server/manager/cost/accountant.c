@@ -12,6 +12,7 @@
 #include "scheduler/view/textmap.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/cost/ledger.h"
 #include "server/manager/remote/usage_internal.h"
 
@@ -344,7 +345,7 @@ static int tell_what_is_due(struct accountant *accountant, uint32_t end_s, bool 
     find_stretches(&pass, end_s, has_samples);
     if (pass.count == 0)
         return 0;
-    r = env_read(accountant->config.env, &txn);
+    r = read_stale(accountant->config.env, &txn);
     if (r == 0)
         r = table_all_tasks(txn, 0, read_task, &pass);
     for (size_t i = 0; i < pass.count; i++) {

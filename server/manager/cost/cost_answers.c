@@ -6,6 +6,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operator/cost/range.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/cost/cost_report.h"
 #include "server/manager/members/inquiries.h"
 
@@ -23,7 +24,7 @@ static int keep(const struct cost_room *room, const struct question *question)
 static int read_prices(struct env *env, Operator__GetPricesResponse **out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return r < 0 ? err_up(r) : err_up(table_prices(txn, out));
 }
@@ -35,7 +36,7 @@ static int advise(struct env *env, const struct cost_question *asked,
     uint32_t least_s =
         request->has_advice_after_seconds ? (uint32_t)request->advice_after_seconds : COST_DAY_S;
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return r < 0 ? err_up(r) : err_up(adviser_advise(asked->adviser, txn, least_s, report));
 }

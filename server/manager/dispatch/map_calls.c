@@ -17,6 +17,7 @@
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"
 #include "server/net/tls/identity.h"
@@ -182,7 +183,7 @@ static int look(struct map_calls *calls)
     scope(txn_abort) struct txn *txn = NULL;
     Network__Version present;
     struct waiting *due;
-    int r = env_read(calls->env, &txn);
+    int r = read_stale(calls->env, &txn);
 
     if (r == 0)
         r = map_version(txn, &present);
@@ -311,7 +312,7 @@ static bool hear(struct map_calls *calls, const Network__WatchRequest *request, 
     scope(worker_record_free) State__Worker *worker = NULL;
     uint64_t seq;
 
-    if (env_read(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
+    if (read_stale(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
         table_worker(txn, seq, &worker) != 0 || worker->session != request->session)
         return false;
     if (request->host && is_news(txn, worker, request->host))

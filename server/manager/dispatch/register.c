@@ -9,6 +9,7 @@
 #include "proto/limits/rpc.h"
 #include "proto/task/quantity.h"
 #include "server/api/state/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/dispatch/assignments.h"
 
 static char *instance_arn(struct txn *txn, uint64_t worker_seq)
@@ -37,7 +38,7 @@ static char *registered_arn(struct core *core, uint64_t worker_seq)
 
     if (core->txn)
         return instance_arn(core->txn, worker_seq);
-    return env_read(core->config.env, &txn) == 0 ? instance_arn(txn, worker_seq) : mem_string("");
+    return read_stale(core->config.env, &txn) == 0 ? instance_arn(txn, worker_seq) : mem_string("");
 }
 
 /* ---- two workers at one address: each counts its fixed ports alone, and both may give one to a

@@ -15,6 +15,7 @@
 #include "server/api/state/tables.h"
 #include "server/manager/balancing/node_calls.h"
 #include "server/manager/certificates/sign.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/dispatch/map_calls.h"
 #include "server/manager/dispatch/name_calls.h"
 #include "server/manager/impair/impair_calls.h"
@@ -125,7 +126,7 @@ static bool find_secret(const struct rpc_server *server, State__Settings **out)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
-    return env_read(server->config.env, &txn) == 0 && table_settings(txn, out) == 0 &&
+    return read_stale(server->config.env, &txn) == 0 && table_settings(txn, out) == 0 &&
            (*out)->ca_certificate.len == server->authority.len &&
            memcmp((*out)->ca_certificate.data, server->authority.base, server->authority.len) == 0;
 }

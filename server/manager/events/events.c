@@ -11,6 +11,7 @@
 #include "proto/codec/message.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/events/courier.h"
 #include "server/manager/events/router.h"
@@ -245,7 +246,7 @@ static int look(struct events *events, uint64_t *next_ms)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(bus_record_free) State__Bus *bus = NULL;
-    int r = env_read(events->config.env, &txn);
+    int r = read_stale(events->config.env, &txn);
 
     if (r == 0)
         r = table_bus(txn, &bus);

@@ -6,6 +6,7 @@
 #include "proto/codec/message.h"
 #include "server/base/log.h"
 #include "server/manager/core/core.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/experiments/experiments_look.h"
 #include "server/manager/members/inquiries.h"
@@ -155,7 +156,7 @@ static void look(uv_work_t *work)
                                      experiments->config.limit_percent};
     scope(txn_abort) struct txn *txn = NULL;
 
-    experiments->r = env_read(experiments->config.env, &txn);
+    experiments->r = read_stale(experiments->config.env, &txn);
     if (experiments->r == 0)
         experiments->r = experiments_look(txn, &world, core_loop_wall_ms(), &experiments->due);
 }

@@ -16,6 +16,7 @@
 #include "server/api/s3/api.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/gateway/s3_body.h"
 #include "server/manager/gateway/s3_store.h"
 #include "server/manager/guard.h"
@@ -202,7 +203,7 @@ static State__Settings *read_settings(const struct exchange *exchange)
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
 
-    if (env_read(exchange->api->config.env, &txn) == 0)
+    if (read_stale(exchange->api->config.env, &txn) == 0)
         table_settings(txn, &settings);
     return settings;
 }

@@ -6,6 +6,7 @@
 #include "server/api/sts/api.h"
 #include "server/base/log.h"
 #include "server/manager/audit/audit_record.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/principals.h"
 #include "server/manager/http/recorded.h"
@@ -30,6 +31,7 @@ struct judging {
     size_t session_count;
     struct audit_record *record; /* NULL: none is wanted. */
     bool only_identifies;        /* The call was refused already. */
+    bool was_stale;              /* The tables that were read lacked an answered write. */
     Command__Problem *problem;
 };
 
@@ -323,6 +325,7 @@ static void judge(void *context)
 
     if (r == 0)
         r = judge_in(judging, txn);
+    judging->was_stale = r == 0 && needs_judging(judging) && tables_read_was_stale(txn);
     for (size_t i = 0; i < judging->session_count; i++)
         policy_free((struct policy *)(uintptr_t)judging->session_policies[i].policy);
     access_fini(&judging->access);
@@ -344,7 +347,8 @@ static void forget(struct judging *judging)
 }
 
 static Command__Problem *judge_call(struct exchange *exchange, const Sts__Session *session,
-                                    const ProtobufCMessage *request, bool only_identifies)
+                                    const ProtobufCMessage *request, bool only_identifies,
+                                    bool *out_was_stale)
 {
     const struct caller *caller = &exchange->caller;
     struct principals *principals = exchange->api->principals;
@@ -358,6 +362,7 @@ static Command__Problem *judge_call(struct exchange *exchange, const Sts__Sessio
                                          .request = request,
                                          .subject = exchange->subject}};
 
+    *out_was_stale = false;
     if (!needs_judging(&judging) && !judging.record)
         return NULL;
     if (has_policies(caller))
@@ -374,17 +379,32 @@ static Command__Problem *judge_call(struct exchange *exchange, const Sts__Sessio
         principals_keep(principals, judging.fresh);
     principal_free(judging.fresh);
     principal_free(judging.kept);
+    *out_was_stale = judging.was_stale;
     return judging.problem;
 }
 
+/* Policies can depend on deferred tables: on a task's tags, or on a family's newest revision. Most
+ * calls read none that has uncommitted changes, so the wait comes only when one did. */
 Command__Problem *authorize(struct exchange *exchange, const Sts__Session *session,
                             const ProtobufCMessage *request)
 {
-    return judge_call(exchange, session, request, false);
+    bool was_stale;
+    Command__Problem *problem = judge_call(exchange, session, request, false, &was_stale);
+
+    if (!was_stale)
+        return problem;
+    problem_free(problem);
+    if (read_catch_up(&exchange->api->config.door) < 0)
+        return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
+                           "No leader is known to this manager, so it cannot check the caller's "
+                           "permissions: " NOTHING_DONE ". Try again.");
+    return judge_call(exchange, session, request, false, &was_stale);
 }
 
 void record_refused(struct exchange *exchange, const Sts__Session *session)
 {
+    bool was_stale;
+
     if (is_recorded(exchange))
-        problem_free(judge_call(exchange, session, NULL, true));
+        problem_free(judge_call(exchange, session, NULL, true, &was_stale));
 }

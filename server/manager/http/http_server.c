@@ -232,7 +232,6 @@ bool exchange_submit(struct exchange *exchange, const struct operation *operatio
                                   .collect = waiting_collect,
                                   .done = waiting_done,
                                   .is_abandoned = waiting_is_abandoned,
-                                  .changes_tags = operation_changes_tags(operation, request),
                                   .wall_ms = core_loop_wall_ms(),
                                   .owner = api};
     list_init(&waiting->call.link);

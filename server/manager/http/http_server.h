@@ -39,14 +39,6 @@ struct event_counts;
 struct notification_counts;
 struct remote_write_counts;
 
-/* The way to the core: core_submit and so on, or a test's own. */
-struct core_door {
-    struct core *core;
-    void (*submit)(struct core *core, struct call *call);
-    void (*status)(struct core *core, struct core_status *out);
-    void (*reservations)(struct core *core, struct buffer *out); /* NULL: there are none. */
-};
-
 struct api_config {
     struct core_door door;
     struct env *env;                  /* The tables: read only. */

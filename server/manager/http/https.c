@@ -13,6 +13,7 @@
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 
@@ -213,7 +214,7 @@ static int look_at_authority(struct https *https, int64_t now_s, struct buffer *
     State__Settings *settings = NULL;
     int r = HTTPS_NONE;
 
-    if (env_read(https->config.env, &txn) == 0 && table_settings(txn, &settings) == 0)
+    if (read_stale(https->config.env, &txn) == 0 && table_settings(txn, &settings) == 0)
         r = holds(https, settings, now_s) ? HTTPS_SAME
                                           : make(https, settings, now_s, out_certificate, out_key);
     if (settings)

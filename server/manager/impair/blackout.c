@@ -6,6 +6,7 @@
 #include "server/api/fis/machines/injections.h"
 #include "server/api/state/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/impair/outcomes.h"
 
@@ -120,7 +121,7 @@ static bool look_at_tables(struct blackout *blackout)
     struct look look = {.blackout = blackout};
 
     core_status(blackout->config.core, &look.status);
-    if (env_read(blackout->config.env, &txn) < 0 || table_injections(txn, look_at, &look) < 0 ||
+    if (read_stale(blackout->config.env, &txn) < 0 || table_injections(txn, look_at, &look) < 0 ||
         look.goes_on)
         return true;
     blackout->was_needed = false;
@@ -190,7 +191,7 @@ static void answer(struct blackout *blackout, uint64_t asker, const Impair__Vigi
     vigil.is_answer = true;
     vigil.has_leader = status.leader && status.leader != asker;
     vigil.is_over = status.applied_index >= asked->index &&
-                    env_read(blackout->config.env, &txn) == 0 &&
+                    read_stale(blackout->config.env, &txn) == 0 &&
                     table_injection(txn, asked->injection_seq, &injection) == TABLE_ABSENT;
     send_vigil(blackout, asker, &vigil);
 }

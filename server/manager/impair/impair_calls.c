@@ -10,6 +10,7 @@
 #include "proto/codec/unpacking.h"
 #include "proto/task/fault_injection.h"
 #include "server/api/fis/machines/injections.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/impair/outcomes.h"
 #include "server/net/tls/identity.h"
@@ -85,7 +86,7 @@ static const char *refresh(struct impair_calls *calls, bool *out_differs)
         return "this manager knows no leader";
     if (status.applied_index == calls->index)
         return NULL;
-    if (env_read(calls->env, &txn) < 0 || table_injections(txn, keep, &reading) < 0)
+    if (read_stale(calls->env, &txn) < 0 || table_injections(txn, keep, &reading) < 0)
         return "the injections cannot be read";
     *out_differs = reading.differs || reading.at < calls->count;
     forget_from(calls, reading.at);

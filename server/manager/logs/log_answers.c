@@ -13,15 +13,14 @@
 #include "server/api/logs/pattern.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/logs/log_keeper_internal.h"
-#include "server/manager/logs/read_barrier.h"
 #include "server/manager/logs/task_streams.h"
 #include "server/manager/members/inquiries.h"
 
 enum {
     INDEX_BITS = 16, /* Room for the index of an event in the low half of its id. */
-    CATCH_UP_S = 1,  /* How long this manager waits to learn of a group that it does not know. */
     /* A manager that answers after INQUIRY_MS counts as one without lines, so a search ends its
      * page early. One with a pattern so slow that it cannot is given up. */
     STOP_AFTER_MS = INQUIRY_MS / 5,
@@ -297,29 +296,23 @@ static const struct {
     {&logs__describe_log_streams_request__descriptor, describe_streams},
 };
 
-static int read_group(struct env *env, const char *name, State__LogGroup **out)
-{
-    scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
-
-    return r < 0 ? err_up(r) : table_log_group(txn, name, out);
-}
-
-/* The group that a request names. Whoever has just made it gets the answer before readers see it.
- * -ENOENT: this manager does not know it. */
-static int find_group(const struct log_keeper *keeper, const struct operation *operation,
-                      const ProtobufCMessage *request, State__LogGroup **out)
+/* The group that a request names. A follower may get the request before it has applied the group's
+ * creation. -ENOENT: this manager does not know the group. */
+static int find_group(const struct log_keeper *keeper, const ProtobufCMessage *request,
+                      State__LogGroup **out)
 {
     const char *asked = access_text_in(request, "log_group_name");
     scope(text_free) char *name =
         log_group_of(asked ? asked : access_text_in(request, "log_group_identifier"));
-    int r = read_group(keeper->env, name, out);
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(keeper->env, &txn);
 
-    if (r > 0) {
-        read_barrier(keeper->core, operation, CATCH_UP_S);
-        r = read_group(keeper->env, name, out);
-    }
-    return r > 0 ? -ENOENT : err_up(r);
+    if (r == 0)
+        r = table_log_group(txn, name, out);
+    txn_abort(steal(txn));
+    if (r == TABLE_ABSENT && read_latest(&CORE_DOOR(keeper->core), keeper->env, &txn) == 0)
+        r = table_log_group(txn, name, out);
+    return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }
 
 int log_answers(void *room, const struct question *question, struct buffer *out)
@@ -334,7 +327,7 @@ int log_answers(void *room, const struct question *question, struct buffer *out)
             continue;
         r = room ? question_request(question, operation, &request) : err_new(-ENOENT);
         if (r == 0)
-            r = find_group(room, operation, request, &group);
+            r = find_group(room, request, &group);
         if (r < 0)
             return err_up(r);
         finding = message_new(operation->finding);

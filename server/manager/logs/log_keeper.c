@@ -12,6 +12,7 @@
 #include "proto/base/must.h"
 #include "server/api/logs/tables.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/logs/log_keeper_internal.h"
 #include "storage/env/seal.h"
@@ -64,7 +65,7 @@ static void tidy(struct log_keeper *keeper)
     scope(txn_abort) struct txn *txn = NULL;
     struct all_kept all = {.now_ms = core_loop_wall_ms()};
 
-    if (env_read(keeper->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
+    if (read_stale(keeper->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
         table_log_groups(txn, "", note_group, &all) == 0) {
         txn_abort(steal(txn));
         log_store_tidy(keeper->store, keep_from_ms, &all);

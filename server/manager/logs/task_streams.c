@@ -9,6 +9,7 @@
 #include "proto/operator.pb-c.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/logs/log_keeper_internal.h"
 
 enum { FOUND_MOST = 200 }; /* More than a task has containers: then it is several tasks. */
@@ -36,7 +37,7 @@ static int note_group(void *context, const State__LogGroup *record)
 static int list_groups(struct env *env, struct groups *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return err_up(r < 0 ? r : table_log_groups(txn, "", note_group, out));
 }

@@ -13,6 +13,7 @@
 #include "server/api/logs/tables.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/logs/destination.h"
 
@@ -155,7 +156,7 @@ static int sort_lines(struct keeping *keeping, const Worker__Lines *lines)
     const struct worker_lines_config *config = &keeping->owner->config;
     scope(txn_abort) struct txn *txn = NULL;
     uint64_t now_ms = core_loop_wall_ms();
-    int r = env_read(config->env, &txn);
+    int r = read_stale(config->env, &txn);
 
     for (size_t i = 0; r >= 0 && i < lines->n_containers; i++) {
         const Worker__ContainerLines *container = lines->containers[i];

@@ -8,6 +8,7 @@
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/metrics/enhanced_internal.h"
 
 enum { UNITS = 1024 }; /* Of CPU, in a core. */
@@ -246,7 +247,7 @@ int enhanced_look(struct enhanced *enhanced, const struct measure_sources *sourc
     scope(txn_abort) struct txn *txn = NULL;
     struct look look = {.walk = {.now_ms = now_ms, .each = add_usage}, .enhanced = enhanced};
 
-    look.r = env_read(sources->env, &txn);
+    look.r = read_stale(sources->env, &txn);
     look.txn = txn;
     if (look.r == 0)
         look.r = table_clusters(txn, 0, read_cluster, &look);

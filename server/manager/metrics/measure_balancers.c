@@ -8,6 +8,7 @@
 #include "server/api/elbv2/tables.h"
 #include "server/api/render.h"
 #include "server/manager/balancing/group_metrics.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/metrics/measure.h"
 
@@ -219,7 +220,7 @@ int measure_balancers(const struct measure_sources *sources, struct measured_gro
                         .measurements = measurements,
                         .targets = targets};
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(sources->env, &txn);
+    int r = read_stale(sources->env, &txn);
 
     look.txn = txn;
     if (r == 0)

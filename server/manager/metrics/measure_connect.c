@@ -9,6 +9,7 @@
 #include "proto/task/service_connect.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/metrics/measure.h"
 #include "server/manager/remote/usage_internal.h"
 
@@ -288,7 +289,7 @@ int measure_connect(const struct measure_sources *sources, struct measured_proxi
 
     usages_walk(sources->usages, &look.walk);
     forget_before(proxies, now_ms > KEPT_MS ? now_ms - KEPT_MS : 0);
-    r = env_read(sources->env, &txn);
+    r = read_stale(sources->env, &txn);
     for (size_t i = 0; i < look.calls.cap; i++) {
         struct calls *calls = look.calls.slots[i].key ? look.calls.slots[i].value : NULL;
 

@@ -8,6 +8,7 @@
 #include "scheduler/view/textmap.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/metrics/measure.h"
 #include "server/manager/metrics/metrics.h"
 #include "server/manager/remote/usage_internal.h"
@@ -396,7 +397,7 @@ int measure_tasks(const struct measure_sources *sources, uint64_t now_ms, struct
     scope(txn_abort) struct txn *txn = NULL;
     struct look look = {
         .walk = {.now_ms = now_ms, .each = add_usage}, .sources = sources, .measured = measured};
-    int r = env_read(sources->env, &txn);
+    int r = read_stale(sources->env, &txn);
 
     look.txn = txn;
     if (r == 0)

@@ -18,6 +18,7 @@
 #include "server/api/sns/api.h"
 #include "server/api/sns/attributes.h"
 #include "server/base/log.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/notifications/sender.h"
 #include "server/manager/prometheus/exposition.h"
@@ -249,7 +250,7 @@ static int look(struct notifications *notifications, struct txn *txn)
 static int work(struct notifications *notifications, uint64_t now_ms)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(notifications->config.env, &txn);
+    int r = read_stale(notifications->config.env, &txn);
 
     if (r == 0 && now_ms >= notifications->looked_ms + LOOK_MS) {
         notifications->looked_ms = now_ms;

@@ -6,6 +6,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/manager/core/visibility.h"
 
 enum { REST_TIMES = 19 }; /* The rest after a count, in times the processor time that it took. */
 
@@ -64,7 +65,7 @@ static bool print_kept(struct census *census, uint64_t index, struct buffer *out
 static int count(struct env *env, struct buffer *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     return err_up(r < 0 ? r : census_take(txn, out));
 }

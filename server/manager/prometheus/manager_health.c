@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "proto/level/level.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/prometheus/exposition.h"
 
 static void add_version(const struct core_status *status, struct buffer *out)
@@ -52,7 +53,7 @@ static void add_state(struct env *env, uint64_t limit_bytes, struct buffer *out)
     if (limit_bytes > 0)
         exposition_gauge(out, "cais_state_limit_bytes", "The most that the state may take.",
                          limit_bytes);
-    if (env_read(env, &txn) < 0)
+    if (read_stale(env, &txn) < 0)
         return;
     env_size(env, &used, &mapped);
     exposition_gauge(out, "cais_state_bytes", "The size of this manager's database.", used);

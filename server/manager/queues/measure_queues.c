@@ -9,6 +9,7 @@
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/sqs/metric_names.h"
 #include "server/api/sqs/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/metrics/metric_answers.h"
 
 enum {
@@ -279,7 +280,7 @@ int measure_queues(struct measured_queues *queues, struct env *env, uint64_t fro
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct look look = {.before = queues, .points = points_new(from_ms, out), .to_ms = to_ms};
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     look.txn = txn;
     if (r == 0 && queues->known.count > 0)

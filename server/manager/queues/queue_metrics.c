@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "server/api/sqs/tables.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/prometheus/exposition.h"
 
 /* The lines of one metric have to stand together, so each has a buffer. */
@@ -80,7 +81,7 @@ int queue_metrics_print(struct env *env, uint64_t wall_ms, struct buffer *out)
     scope(txn_abort) struct txn *txn = NULL;
     scope(queue_count_record_free) State__QueueCount *all = NULL;
     struct printing printing = {.wall_ms = wall_ms};
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     printing.txn = txn;
     if (r == 0)

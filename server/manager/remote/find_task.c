@@ -1,10 +1,12 @@
 #include "server/manager/remote/find_task.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/arn/arn.h"
 #include "server/api/render.h"
+#include "server/manager/core/visibility.h"
 
 struct search {
     struct txn *txn;
@@ -154,7 +156,7 @@ int ask_find(struct env *env, Ask__Question *question, char **out_worker, char *
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
     struct search search = {.question = question};
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r < 0)
         return err_up(r);
@@ -178,6 +180,43 @@ bool ask_find_session(struct env *env, const char *worker_id, uint64_t session)
     scope(worker_record_free) State__Worker *worker = NULL;
     uint64_t seq;
 
-    return env_read(env, &txn) == 0 && table_worker_seq(txn, worker_id, &seq) == 0 &&
+    return read_stale(env, &txn) == 0 && table_worker_seq(txn, worker_id, &seq) == 0 &&
            table_worker(txn, seq, &worker) == 0 && worker->session == session;
+}
+
+static int find_own_task(struct txn *txn, const struct task_caller *caller, State__Task **out)
+{
+    scope(task_record_free) State__Task *task = NULL;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    uint64_t seq;
+    int r = table_task_seq(txn, caller->task_id, &seq);
+
+    if (r == 0)
+        r = table_task(txn, seq, &task);
+    if (r == 0)
+        r = table_worker(txn, task->worker_seq, &worker);
+    if (r != 0)
+        return r < 0 ? err_up(r) : r;
+    if (strcmp(worker->id, caller->worker_id) != 0 || worker->session != caller->session)
+        return TABLE_ABSENT;
+    *out = steal(task);
+    return 0;
+}
+
+int task_caller_find(const struct core_door *door, struct env *env,
+                     const struct task_caller *caller, struct txn **out_txn, State__Task **out_task)
+{
+    struct core_status status;
+    int r = read_stale(env, out_txn);
+
+    if (r == 0)
+        r = find_own_task(*out_txn, caller, out_task);
+    if (r != TABLE_ABSENT)
+        return err_up(r);
+    txn_abort(steal(*out_txn));
+    door->status(door->core, &status);
+    if (!status.ready) /* Waiting for a leader would hold up the calls of all workers. */
+        return err_new(-ETIMEDOUT);
+    r = read_latest(door, env, out_txn);
+    return r < 0 ? err_up(r) : find_own_task(*out_txn, caller, out_task);
 }

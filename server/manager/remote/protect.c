@@ -162,60 +162,46 @@ static void begin_change(struct ask_protect *protect, struct grpc_call *call,
 
 /* ---- what is asked */
 
-/* Finds the asking worker's task; returns NULL or the reason of ECS's Failure. */
-static const char *find(struct txn *txn, const Worker__ProtectRequest *asked, State__Task **out)
+static void answer(struct ask_protect *protect, struct grpc_call *call,
+                   const Worker__ProtectRequest *asked)
 {
-    scope(worker_record_free) State__Worker *worker = NULL;
-    uint64_t seq;
-
-    if (table_task_seq(txn, asked->task_id, &seq) != 0 || table_task(txn, seq, out) != 0)
-        return "MISSING";
-    if (table_worker(txn, (*out)->worker_seq, &worker) != 0 ||
-        strcmp(worker->id, asked->worker_id) != 0 || worker->session != asked->session)
-        return "MISSING";
-    return (*out)->service_seq == 0 ? "TASK_NOT_VALID" : NULL;
-}
-
-static bool answer(struct ask_protect *protect, struct grpc_call *call,
-                   const Worker__ProtectRequest *asked, bool is_last)
-{
+    const struct task_caller caller = {asked->task_id, asked->worker_id, asked->session};
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    const char *failure = env_read(protect->env, &txn) < 0 ? "MISSING" : find(txn, asked, &task);
+    int r = task_caller_find(&CORE_DOOR(protect->core), protect->env, &caller, &txn, &task);
 
-    if (failure && strcmp(failure, "MISSING") == 0 && !is_last)
-        return false;
-    if (failure)
-        reply_failure(call, failure);
-    else if (table_task_status(txn, task->seq, &status) != 0 ||
-             table_cluster(txn, task->cluster_seq, &cluster) != 0)
+    if (r == 0)
+        r = table_task_status(txn, task->seq, &status);
+    if (r == 0)
+        r = table_cluster(txn, task->cluster_seq, &cluster);
+    if (r < 0)
+        grpc_fail(call, GRPC_UNAVAILABLE, "this manager cannot look up the task now");
+    else if (r == TABLE_ABSENT)
         reply_failure(call, "MISSING");
+    else if (task->service_seq == 0)
+        reply_failure(call, "TASK_NOT_VALID");
     else if (asked->change)
         begin_change(protect, call, asked, task->seq, cluster->name);
     else
         reply_until(call, status->protected_until_ms);
-    return true;
 }
 
-bool ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message,
-                        bool is_last)
+void ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message)
 {
     Worker__ProtectRequest *asked =
         worker__protect_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
-    bool is_taken = true;
 
     if (!asked)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
     else
-        is_taken = answer(protect, call, asked, is_last);
+        answer(protect, call, asked);
     if (asked)
         worker__protect_request__free_unpacked(asked, NULL);
-    return is_taken;
 }
 
 /* ---- life */

@@ -14,9 +14,8 @@ struct ask_protect;
 /* Gives. */
 struct ask_protect *ask_protect_new(uv_loop_t *loop, struct core *core, struct env *env);
 
-/* The worker's call /worker.Dispatcher/Protect, as a task_call (second_look.h). */
-bool ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message,
-                        bool is_last);
+/* Answer the worker's call /worker.Dispatcher/Protect. Takes call. */
+void ask_protect_called(struct ask_protect *protect, struct grpc_call *call, struct bytes message);
 
 /* Takes protect, after core_stop(), which has ended every change. The loop calls `closed` at the
  * end. */

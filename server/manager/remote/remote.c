@@ -10,10 +10,10 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/remote/protect.h"
 #include "server/manager/remote/relay.h"
 #include "server/manager/remote/remote_sessions.h"
-#include "server/manager/remote/second_look.h"
 #include "server/manager/remote/task_credentials.h"
 #include "server/net/local.h"
 #include "server/net/queue.h"
@@ -29,7 +29,6 @@ struct remote_broker {
     struct queue *letters;
     struct remote_sessions *sessions;
     struct ask_protect *protect;
-    struct second_looks *looks;
     struct relays *relays;
     struct list joined; /* Wires of this manager's operator and to the leader. */
     unsigned ticks;
@@ -52,6 +51,15 @@ static void send_relay(void *context, uint64_t to, struct bytes frame)
     peer_mailbox_send(asks->config.post, to, frame);
 }
 
+/* At the leader. The operator may ask about a task that was started a moment ago. */
+static void begin_session(struct remote_broker *asks, struct ask_wire *wire)
+{
+    if (read_catch_up(&CORE_DOOR(asks->config.core)) == 0)
+        remote_sessions_begin(asks->sessions, wire, uv_now(asks->loop));
+    else
+        ask_refuse(wire, "no manager leads at the moment: try again");
+}
+
 /* Another manager's operator asks: that manager took this one for the leader. */
 static void relay_begun(void *context, struct ask_wire *wire)
 {
@@ -60,7 +68,7 @@ static void relay_begun(void *context, struct ask_wire *wire)
 
     core_status(asks->config.core, &status);
     if (status.ready)
-        remote_sessions_begin(asks->sessions, wire, uv_now(asks->loop));
+        begin_session(asks, wire);
     else
         ask_refuse(wire, "another manager leads by now: try again");
 }
@@ -81,7 +89,7 @@ static void somebody_asks(struct remote_broker *asks, struct ask_wire *wire)
 
     core_status(asks->config.core, &status);
     if (status.ready)
-        remote_sessions_begin(asks->sessions, wire, uv_now(asks->loop));
+        begin_session(asks, wire);
     else if (status.leader != 0 && status.leader != status.id)
         ask_leader(asks, wire, status.leader);
     else
@@ -154,27 +162,15 @@ void remote_broker_lost(struct remote_broker *asks, uint64_t peer)
 
 /* ---- workers */
 
-static bool answer_protect(void *context, struct grpc_call *call, struct bytes message,
-                           bool is_last)
-{
-    return ask_protect_called(context, call, message, is_last);
-}
-
-static bool answer_credentials(void *context, struct grpc_call *call, struct bytes message,
-                               bool is_last)
-{
-    return task_credentials_called(context, call, message, is_last);
-}
-
 bool remote_broker_called(struct remote_broker *asks, struct grpc_call *call, const char *path,
                           struct bytes message)
 {
     if (strcmp(path, "/worker.Dispatcher/Protect") == 0) {
-        second_looks_answer(asks->looks, answer_protect, asks->protect, call, message);
+        ask_protect_called(asks->protect, call, message);
         return true;
     }
     if (strcmp(path, "/worker.Dispatcher/Credentials") == 0) {
-        second_looks_answer(asks->looks, answer_credentials, asks->config.env, call, message);
+        task_credentials_called(&CORE_DOOR(asks->config.core), asks->config.env, call, message);
         return true;
     }
     return remote_sessions_called(asks->sessions, call, path, message, uv_now(asks->loop));
@@ -210,7 +206,6 @@ int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *confi
     list_init(&asks->joined);
     asks->sessions = remote_sessions_new(&sessions);
     asks->protect = ask_protect_new(loop, config->core, config->env);
-    asks->looks = second_looks_new(loop, config->core);
     asks->relays = relays_new(&relays);
     must_succeed(queue_open(loop, &letters, &asks->letters));
     must_succeed(uv_poll_init(loop, &asks->door, asks->socket));
@@ -219,7 +214,7 @@ int remote_broker_open(uv_loop_t *loop, const struct remote_broker_config *confi
     must_succeed(uv_poll_start(&asks->door, UV_READABLE, knocked));
     must_succeed(
         uv_timer_start(&asks->timer, ticked, REMOTE_SESSIONS_TICK_MS, REMOTE_SESSIONS_TICK_MS));
-    asks->open_handles = 5;
+    asks->open_handles = 4;
     *out = asks;
     return 0;
 }
@@ -254,6 +249,5 @@ void remote_broker_close(struct remote_broker *asks)
     uv_close((uv_handle_t *)&asks->door, handle_closed);
     uv_close((uv_handle_t *)&asks->timer, handle_closed);
     queue_close(asks->letters, part_gone, asks);
-    second_looks_close(asks->looks, part_gone, asks);
     ask_protect_close(asks->protect, part_gone, asks);
 }

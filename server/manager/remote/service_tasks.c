@@ -6,6 +6,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/render.h"
+#include "server/manager/core/visibility.h"
 
 struct search {
     State__Service *service;
@@ -160,7 +161,7 @@ int ask_tasks(struct env *env, const Ask__Question *question, Ask__Tasks **out)
     scope(txn_abort) struct txn *txn = NULL;
     scope(service_record_free) State__Service *service = NULL;
     struct search search = {0};
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = find_service(txn, question, &service);

@@ -14,6 +14,7 @@
 #include "server/base/log.h"
 #include "server/base/random_bytes.h"
 #include "server/manager/core_loop.h"
+#include "server/manager/remote/find_task.h"
 #include "server/net/tls/identity.h"
 
 enum { LIFE_MS = 6 * 60 * 60 * 1000 }; /* As in ECS. */
@@ -60,30 +61,6 @@ static void refuse(struct grpc_call *call, const char *why)
 
 /* ---- who asks */
 
-/* Does the worker that asks run the task? */
-static int find_task(struct txn *txn, const Worker__CredentialsRequest *asked, State__Task **out)
-{
-    scope(task_record_free) State__Task *task = NULL;
-    scope(task_status_record_free) State__TaskStatus *status = NULL;
-    scope(worker_record_free) State__Worker *worker = NULL;
-    uint64_t seq;
-    int r = table_task_seq(txn, asked->task_id, &seq);
-
-    if (r == 0)
-        r = table_task(txn, seq, &task);
-    if (r == 0)
-        r = table_task_status(txn, seq, &status);
-    if (r == 0)
-        r = table_worker(txn, task->worker_seq, &worker);
-    if (r != 0)
-        return r < 0 ? err_up(r) : r;
-    if (status->state == STATE__TASK_STATE__TASK_STOPPED ||
-        strcmp(worker->id, asked->worker_id) != 0 || worker->session != asked->session)
-        return TABLE_ABSENT;
-    *out = steal(task);
-    return 0;
-}
-
 static int find_role(struct txn *txn, struct asker *out)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
@@ -102,16 +79,20 @@ static int find_role(struct txn *txn, struct asker *out)
 }
 
 /* Fills out, on failure too. TABLE_ABSENT: gives *out_why. */
-static int find(struct env *env, const Worker__CredentialsRequest *asked, struct asker *out,
-                char **out_why)
+static int find(const struct core_door *door, struct env *env,
+                const Worker__CredentialsRequest *asked, struct asker *out, char **out_why)
 {
+    const struct task_caller caller = {asked->task_id, asked->worker_id, asked->session};
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    int r = task_caller_find(door, env, &caller, &txn, &out->task);
 
     if (r == 0)
         r = table_settings(txn, &out->settings);
     if (r == 0)
-        r = find_task(txn, asked, &out->task);
+        r = table_task_status(txn, out->task->seq, &status);
+    if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
+        r = TABLE_ABSENT;
     if (r == TABLE_ABSENT)
         *out_why = mem_string("This worker runs no such task, as far as the managers know.");
     if (r != 0)
@@ -153,46 +134,43 @@ static int issue(const struct asker *asker, struct grpc_call *call)
     return 0;
 }
 
-static bool answer(struct env *env, struct grpc_call *call, const Worker__CredentialsRequest *asked,
-                   bool is_last)
+static void answer(const struct core_door *door, struct env *env, struct grpc_call *call,
+                   const Worker__CredentialsRequest *asked)
 {
     scope(asker_fini) struct asker asker = {0};
     scope(text_free) char *why = NULL;
-    int r = find(env, asked, &asker, &why);
+    int r = find(door, env, asked, &asker, &why);
 
-    if (r == TABLE_ABSENT && !asker.task && !is_last)
-        return false;
     if (r == 0)
         why = task_role_refusal(asker.settings, asker.role, asker.arn);
     if (why) {
         refuse(call, why);
-        return true;
+        return;
     }
     if (r == 0)
         r = issue(&asker, call);
-    if (r == 0)
-        return true;
-    log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", asked->task_id,
-              strerror(-r), err_trace());
-    grpc_fail(call, GRPC_INTERNAL, "the manager could not read its state");
-    return true;
+    if (r == -ETIMEDOUT) {
+        grpc_fail(call, GRPC_UNAVAILABLE, "this manager cannot look up the task now");
+    } else if (r < 0) {
+        log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", asked->task_id,
+                  strerror(-r), err_trace());
+        grpc_fail(call, GRPC_INTERNAL, "the manager could not read its state");
+    }
 }
 
-bool task_credentials_called(struct env *env, struct grpc_call *call, struct bytes message,
-                             bool is_last)
+void task_credentials_called(const struct core_door *door, struct env *env, struct grpc_call *call,
+                             struct bytes message)
 {
     Worker__CredentialsRequest *asked =
         worker__credentials_request__unpack(&unpacking, message.len, message.base);
     const struct identity *peer = grpc_call_peer(call);
-    bool is_taken = true;
 
     if (!asked)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message is not this call's request");
     else if (peer && strcmp(peer->worker_id, asked->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate is another worker's");
     else
-        is_taken = answer(env, call, asked, is_last);
+        answer(door, env, call, asked);
     if (asked)
         worker__credentials_request__free_unpacked(asked, NULL);
-    return is_taken;
 }

@@ -4,9 +4,10 @@
  */
 #pragma once
 
+#include "server/manager/core/call.h"
 #include "server/net/grpc/grpc_server.h"
 #include "storage/env/env.h"
 
-/* Answer a call, for a task that runs on the calling worker, as a task_call (second_look.h). */
-bool task_credentials_called(struct env *env, struct grpc_call *call, struct bytes message,
-                             bool is_last);
+/* Answer a call, for a task that runs on the calling worker. Takes call. */
+void task_credentials_called(const struct core_door *door, struct env *env, struct grpc_call *call,
+                             struct bytes message);

@@ -7,6 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/remote/service_tasks.h"
 #include "server/net/grpc/frame.h"
 
@@ -67,7 +68,7 @@ static bool is_service(struct env *env, const Ask__Question *question)
     scope(txn_abort) struct txn *txn = NULL;
     struct search search = {.question = question};
 
-    if (env_read(env, &txn) < 0)
+    if (read_stale(env, &txn) < 0)
         return true;
     search.txn = txn;
     return table_clusters(txn, 0, look_in, &search) < 0 || search.found;

@@ -6,6 +6,7 @@
 #include "proto/base/hex.h"
 #include "proto/limits/names.h"
 #include "server/api/render.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
 
 struct line {
@@ -188,7 +189,7 @@ int usages_top(struct usages *usages, struct env *env, const Ask__Question *ques
     scope(txn_abort) struct txn *txn = NULL;
     struct top top = {.walk = {.now_ms = now_ms, .each = add_line}, .question = question};
     struct silent silent = {usages, now_ms, 0};
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = table_all_workers(txn, 0, count_silent, &silent);

@@ -83,7 +83,6 @@ int identities_changed(struct apply *a)
     uint64_t count;
     int r = apply_level(a, &level);
 
-    apply_changed(a, CHANGE_ACCESS, 0);
     return r < 0 || level < LEVEL_IDENTITIES ? err_up(r)
                                              : err_up(apply_next_seq(a, COUNTER_IDENTITY, &count));
 }

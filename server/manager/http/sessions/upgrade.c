@@ -10,6 +10,7 @@
 #include "proto/base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/operator/sessions.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/http/authorize.h"
 #include "server/manager/http/recorded.h"
 #include "server/manager/http/request_keys.h"
@@ -54,7 +55,7 @@ static int complete_ids(struct env *env, struct opening *opening)
 {
     Ask__Question *question = opening->question;
     scope(txn_abort) struct txn *txn = NULL;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = complete_id(txn, opening, &question->task);
@@ -87,7 +88,7 @@ static int takes_commands(struct env *env, const char *id, bool *out)
     scope(txn_abort) struct txn *txn = NULL;
     scope(task_record_free) State__Task *task = NULL;
     uint64_t seq;
-    int r = env_read(env, &txn);
+    int r = read_stale(env, &txn);
 
     if (r == 0)
         r = table_task_seq(txn, id, &seq);
