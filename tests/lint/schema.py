@@ -2,11 +2,12 @@
 """What was released stays: every field and value of the .proto files has the number, type and name that it had.
 
 Usage: schema.py [--write | --release] [ROOT]. Run by ctest. Exits 1 and names everything that is no longer as
-proto/released.txt says. What is new is free until the first release; after it, what commands may hold beyond that list
-needs a row in proto/level/level_known.c, so that managers of the version before are not asked for it.
+proto/released.txt says. What is new is free until the first release. After it, whatever a command or a stored record may hold
+beyond that list needs a row in proto/level/level_known.c, with a level above the released one, so that managers of the released
+version never meet it. Stored records are the messages of proto/state.proto and those that storage/format.md names.
 
   --write    make the list anew, as everything is now: until the first release
-  --release  the same, and say that it was released: with each release
+  --release  the same, and say that it was released, and at which level: with each release
 """
 import pathlib
 import re
@@ -14,12 +15,13 @@ import sys
 
 LIST = "proto/released.txt"
 LEVELS = "proto/level/level_known.c"
+FORMAT = "storage/format.md"
 UNRELEASED = "# Not released yet.\n"
 RELEASED = "# As released.\n"
-ROOT_MESSAGE = "command.Command"
+RELEASED_LEVEL = re.compile(r"^# Level (\d+)\.$", re.M)
 FIELD = re.compile(r"(?:(optional|required|repeated)\s+)?([\w.]+)\s+(\w+)\s*=\s*(\d+)")
 VALUE = re.compile(r"(\w+)\s*=\s*(-?\d+)")
-ROW = re.compile(r'\{\s*&(\w+)__descriptor,\s*(?:NULL|"(\w+)"),')
+ROW = re.compile(r'\{\s*&(\w+)__descriptor,\s*(?:NULL|"(\w+)"),\s*(\d+)')
 SCALARS = {"double", "float", "bool", "string", "bytes"} | {
     f"{kind}{bits}" for kind in ("int", "uint", "sint", "fixed", "sfixed") for bits in (32, 64)}
 
@@ -33,6 +35,9 @@ class Schema:
         self.reserved = set()
         for path in sorted((root / "proto").rglob("*.proto"), key=lambda path: path.name):
             self.read(re.sub(r"//[^\n]*", "", path.read_text()))
+        self.names = {name for name, _ in self.entries}
+        named = set(re.findall(r"`(\w+\.\w+)`", text_of(root / FORMAT)))
+        self.stored = {name for name in self.names if name == "command.Command" or name.startswith("state.") or name in named}
 
     def read(self, text):
         package = re.search(r"package (\w+);", text)[1]
@@ -61,12 +66,11 @@ class Schema:
         """The full name of a type as it is written in a message."""
         parts = where.split(".")
         names = [".".join((*parts[:count], kind)) for count in range(len(parts), -1, -1)]
-        known = {name for name, _ in self.entries}
-        return next((name for name in names if name in known), None)
+        return next((name for name in names if name in self.names), None)
 
     def reachable(self, newer):
-        """All messages that a command may hold, but for what only newer ones hold."""
-        found, left = set(), [ROOT_MESSAGE]
+        """All messages that a command or a record may hold, except those that only newer messages hold."""
+        found, left = set(), list(self.stored)
         while left:
             message = left.pop()
             if message and message not in found:
@@ -74,6 +78,10 @@ class Schema:
                 if (plain(message), "") not in newer:
                     left += [self.find(message, kind) for (name, _), kind in self.types.items() if name == message]
         return found
+
+
+def text_of(path):
+    return path.read_text() if path.is_file() else ""
 
 
 def lines(schema):
@@ -85,27 +93,26 @@ def plain(name):
     return re.sub(r"[._]", "", name).lower()
 
 
-def with_levels(root):
-    """Messages, and members of messages, that came with a later level."""
-    text = (root / LEVELS).read_text() if (root / LEVELS).is_file() else ""
-    return {(plain(message), field) for message, field in ROW.findall(text)}
+def rows_above(root, level):
+    """Messages, and members of messages, that come with a later level than this."""
+    return {(plain(message), field) for message, field, its in ROW.findall(text_of(root / LEVELS)) if int(its) > level}
 
 
-def newer(schema, released, rows):
-    """What commands may hold that is neither released nor said to be of a later level."""
+def newer(schema, released, level, rows):
+    """What commands and records may hold that is neither released nor of a later level."""
     reachable = schema.reachable(rows)
     for (name, number), what in schema.entries.items():
         kind = schema.find(name, schema.types.get((name, number), "")) or ""
         ways = {(plain(name), ""), (plain(name), what.split()[-1]), (plain(kind), "")}
         if (name, number) not in released and name in reachable and not rows & ways:
-            yield f"{LIST}: {name} {number} `{what}` came after the last release, and has no row in {LEVELS}"
+            yield f"{LIST}: {name} {number} `{what}` came after the last release, and has no row of level {level + 1} in {LEVELS}"
 
 
 def complaints(root):
     schema = Schema(root)
-    head, *released = (root / LIST).read_text().splitlines(keepends=True)
+    text = (root / LIST).read_text()
     known = set()
-    for line in released:
+    for line in re.findall(r"^[^#\n].*", text, re.M):
         name, number, what = line.strip().split(" ", 2)
         known.add((name, int(number)))
         now = schema.entries.get((name, int(number)))
@@ -113,8 +120,9 @@ def complaints(root):
             yield f"{LIST}: {name} {number} is gone: it was `{what}`, and is to be reserved at least"
         elif now not in (None, what):
             yield f"{LIST}: {name} {number} is `{now}` now, and was `{what}`: give what is new a number of its own"
-    if head != UNRELEASED:
-        yield from newer(schema, known, with_levels(root))
+    if not text.startswith(UNRELEASED):
+        level = int(found[1]) if (found := RELEASED_LEVEL.search(text)) else 1
+        yield from newer(schema, known, level, rows_above(root, level))
 
 
 def main():
@@ -123,8 +131,9 @@ def main():
     root = pathlib.Path(words[0] if words else pathlib.Path(__file__).resolve().parents[2])
     if wish:
         if (root / LIST).is_file() and (root / LIST).read_text().startswith(RELEASED) and list(complaints(root)):
-            sys.exit("schema.py: mend what it complains about first")
-        head = RELEASED if wish == "--release" else UNRELEASED
+            sys.exit("schema.py: fix what it complains about first")
+        highest = re.search(r"\.highest = (\d+)", text_of(root / LEVELS))[1]
+        head = f"{RELEASED}# Level {highest}.\n" if wish == "--release" else UNRELEASED
         (root / LIST).write_text(head + "".join(lines(Schema(root))))
         return 0
     found = list(complaints(root))

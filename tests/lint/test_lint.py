@@ -142,6 +142,23 @@ class Lint(unittest.TestCase):
                 there[schema.LIST] = schema.UNRELEASED + was
                 self.assertEqual(self.said_of_schema(text, there), "")
 
+    def test_what_is_new_needs_a_level_above_the_released_one(self):
+        released = schema.RELEASED + "# Level 2.\n" + WAS
+        old_row = "{&command__make__descriptor, NULL, 2},"
+        record = 'syntax = "proto3";\npackage %s;\nmessage Record {\n    string name = 1;\n}\n'
+        count, named = "\n    uint32 count = 2;", {"proto/other.proto": record % "other", schema.FORMAT: "`other.Record`"}
+        for make, files, row, why in ((count, {}, "", "command.Make 2"),
+                                      (count, {}, '{&command__make__descriptor, "count", 2},', "no row of level 3"),
+                                      (count, {}, '{&command__make__descriptor, "count", 3},', None),
+                                      ("", {"proto/state.proto": record % "state"}, "", "state.Record 1"),
+                                      ("", {"proto/state.proto": record % "state"}, "{&state__record__descriptor, NULL, 3},", None),
+                                      ("", named, "", "other.Record 1"),
+                                      ("", {"proto/other.proto": record % "other"}, "", None)):
+            with self.subTest(make=make, files=files, row=row):
+                heard = self.said_of_schema(PROTO % "" + MAKE % make, {schema.LIST: released, schema.LEVELS: old_row + row, **files})
+                self.assertIn(why or "", heard)
+                self.assertEqual(why is None, heard == "")
+
     def test_what_was_released_stays(self):
         there = {schema.LIST: schema.UNRELEASED + WAS}
         text = PROTO % "" + MAKE % ""
@@ -159,6 +176,7 @@ class Lint(unittest.TestCase):
             root = pathlib.Path(name)
             (root / schema.LEVELS).parent.mkdir(parents=True)
             for file, content in {"proto/command.proto": text, **there}.items():
+                (root / file).parent.mkdir(exist_ok=True)
                 (root / file).write_text(content)
             return "\n".join(schema.complaints(root))
 
