@@ -4,7 +4,7 @@
  * message, member and value. Code that applies a command in a new way asks the settings for the
  * level first (apply_settings). Rows stay until `lowest` has passed them.
  *
- * 1  0.1.0, the first release. 2  0.2.0.
+ * 1  0.1.0, the first release. 2  0.2.0. 3  0.3.0.
  */
 #include "proto/acm.pb-c.h"
 #include "proto/cloudwatch.pb-c.h"
@@ -385,7 +385,7 @@ static const struct level_row refused[] = {
 const struct levels levels_known = {
     .release = version_text,
     .lowest = 0,
-    .highest = 2,
+    .highest = 3,
     .rows = rows,
     .row_count = sizeof rows / sizeof *rows,
     .refused = refused,

@@ -10,6 +10,8 @@ import managers
 from upgrades import NAMES, Writer, has_every_write, listed, replace, stop
 
 NEXT = harness.CAIS.parent / "tests" / "cais_next"
+NEXT_VERSION = "0.4.0"
+LEVEL = 3  # The highest that this program knows.
 TASKS = 4
 
 
@@ -62,42 +64,42 @@ def test_one_manager_at_a_time_while_everything_runs_on(cluster):
             writer.wait_for(10)
             assert refused(cluster, name) == ("TagResource has to wait until all managers know it: upgrade "
                                               f"{left} without --max-level.")
-            assert listed(cluster)["level"] == 2
+            assert listed(cluster)["level"] == LEVEL
         replace(cluster, "m2", NEXT)
-        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == 3, 10)
+        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == LEVEL + 1, 10)
         writer.wait_for(10)
     assert tag(cluster, "m2") == [{"key": "owner", "value": "me"}]
     assert running() == before
     for name in NAMES:
         has_every_write(cluster, name, writer)
-        assert (cluster.status(name)["version"], cluster.status(name)["level"]) == ("0.3.0", 3)
-        assert cluster.log(name).count("level.raised from=2 to=3") == 1
+        assert (cluster.status(name)["version"], cluster.status(name)["level"]) == (NEXT_VERSION, LEVEL + 1)
+        assert cluster.log(name).count(f"level.raised from={LEVEL} to={LEVEL + 1}") == 1
 
 
 def test_the_way_back_is_open_until_the_level_rises(cluster):
     cluster.three()
     cluster.client("m1").create_cluster()
     for name in NAMES:
-        replace(cluster, name, NEXT, "--max-level", 2)
+        replace(cluster, name, NEXT, "--max-level", LEVEL)
     assert "start them without --max-level" in refused(cluster, "m1")
     replace(cluster, "m2", harness.CAIS)  # Back, and it works on.
     cluster.client("m2").create_cluster(clusterName="meanwhile")
-    assert {m["name"]: m["release"] for m in listed(cluster)["managers"]} == {"m1": "0.3.0", "m2": harness.version(), "m3": "0.3.0"}
+    assert {m["name"]: m["release"] for m in listed(cluster)["managers"]} == {"m1": NEXT_VERSION, "m2": harness.version(), "m3": NEXT_VERSION}
     for name in NAMES:
         replace(cluster, name, NEXT)
-    harness.wait_until("the level rises", lambda: cluster.status("m3")["level"] == 3, 10)
+    harness.wait_until("the level rises", lambda: cluster.status("m3")["level"] == LEVEL + 1, 10)
     stop(cluster, "m3")
     cluster.programs["m3"] = harness.CAIS
     status, said = cluster.recover("m3")
     assert status != 0 and "its cluster has risen to a level" in said
-    for program, more in ((harness.CAIS, ()), (NEXT, ("--max-level", 2))):
+    for program, more in ((harness.CAIS, ()), (NEXT, ("--max-level", LEVEL))):
         cluster.programs["m3"] = program
         cluster.start("m3", *more)
         assert cluster.wait_end("m3") != 0
         assert "its cluster has risen to a level that this manager does not go along with" in cluster.log("m3").splitlines()[-1]
     cluster.join("m4", "d")  # Of the older program.
     assert cluster.wait_end("m4") != 0
-    assert "its program is older than this cluster's: it knows level 2, and level 3 is needed" in cluster.log("m4")
+    assert f"its program is older than this cluster's: it knows level {LEVEL}, and level {LEVEL + 1} is needed" in cluster.log("m4")
     assert not harness.absent_clusters(cluster.client("m1"), ["meanwhile"])
 
 
@@ -108,5 +110,5 @@ def test_a_backup_of_a_later_level_is_left_to_its_program(cluster):
     cluster.verb("m1", "backup", cluster.path / "new.backup")
     done = harness.Lab.verb("restore", cluster.path / "new.backup", cluster.path / "m9")
     assert done.returncode != 0
-    assert "it is of level 3, and this version of cais knows levels up to 2: restore it with a newer one" in done.stderr
+    assert f"it is of level {LEVEL + 1}, and this version of cais knows levels up to {LEVEL}: restore it with a newer one" in done.stderr
     assert not (cluster.path / "m9").exists()

@@ -7,8 +7,8 @@
 #include "proto/level/level.h"
 
 static const struct level_row rows[] = {
-    {&ecs__tag_resource_request__descriptor, NULL, 3},
+    {&ecs__tag_resource_request__descriptor, NULL, 4},
 };
 
 const struct levels levels_known = {
-    .release = "0.3.0", .lowest = 1, .highest = 3, .rows = rows, .row_count = 1};
+    .release = "0.4.0", .lowest = 1, .highest = 4, .rows = rows, .row_count = 1};
