@@ -1,6 +1,7 @@
-"""What released versions left: a state, a backup, and their program."""
+"""What released versions left: a state, its backups, and their program."""
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -12,7 +13,7 @@ import harness
 import managers
 
 TOOLS = harness.ROOT / "tests" / "released"
-BUILD_S = 900
+BUILD_S = 3600
 SKIPPED = 77
 
 
@@ -21,17 +22,18 @@ def by_version(path):
 
 
 RELEASES = sorted((path.parent for path in TOOLS.glob("*/commit")), key=by_version)
+VERSIONS = [release.name for release in RELEASES]
 
 
 def tool(name, *words, **environment):
     return subprocess.run([sys.executable, "-B", TOOLS / name, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=60 * harness.PATIENCE, env={**os.environ, **environment})
+                          stderr=subprocess.PIPE, text=True, timeout=600 * harness.PATIENCE, env={**os.environ, **environment})
 
 
-def last_program():
-    """The `cais` that was released last."""
-    done = subprocess.run([TOOLS / "build", harness.CAIS.parent.parent / "released"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=BUILD_S)
+def program(version):
+    """The `cais` of a released version."""
+    done = subprocess.run([TOOLS / "build", harness.CAIS.parent.parent / "released", version], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=BUILD_S)
     if done.returncode == SKIPPED:
         pytest.skip(done.stderr.strip())
     assert done.returncode == 0, done.stderr
@@ -45,48 +47,67 @@ class State(managers.Managers):
         super().__init__(path)
         told = json.loads((release / "cluster.json").read_text())
         self.release = release
+        self.level = told["level"]
+        self.disk_key = []
         self.signing = []
         self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, and their tasks are to stay.
-        self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"),
-                      "CAIS_CLOCK_AHEAD_S": str(told["recorded"] - int(time.time()))}
-        self.key = {"AWS_ACCESS_KEY_ID": told["key"], "AWS_SECRET_ACCESS_KEY": told["secret"]}
+        self.ahead_s = told["recorded"] - int(time.time())
+        self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "CAIS_CLOCK_AHEAD_S": str(self.ahead_s),
+                      "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.requests = release / "expected.json"
+        self.differences = [release / "differences.txt"]
         self.environment = {"m1": self.clock, "m2": self.clock}
 
-    def open_directory(self):
+    def unpack(self):
         with tarfile.open(self.release / "k1.tar.gz") as archive:
             archive.extractall(self.path)
         (self.path / "k1").rename(self.path / "m1")
+
+    def open_directory(self, *more):
+        if not (self.path / "m1").exists():
+            self.unpack()
         self.assert_whole("m1")
         status, said = self.recover("m1")  # The others of its cluster are gone.
         assert status == 0, said
         self.port = 4510  # For good: its cluster knows it by that.
-        self.start("m1")
+        self.start("m1", *more)
         self.leader()
 
-    def open_backup(self, *more):
-        done = harness.Lab.verb("restore", self.release / "k1.backup", self.path / "m1")
-        assert done.returncode == 0, done.stderr
-        self.bootstrap("m1", "a", *more)
+    def open_backup(self, *more, name="k1.backup"):
+        for words in (("backup", "verify", self.release / name), ("restore", self.release / name, self.path / "m1")):
+            done = harness.Lab.verb(*words, *self.disk_key)
+            assert done.returncode == 0, done.stderr
+        self.differences.append(TOOLS / "not-in-backups.txt")
+        self.bootstrap("m1", "a", *self.disk_key, *more)
         self.leader()
+
+    def open_encrypted_backup(self):
+        self.disk_key = ["--disk-key", self.private_key()]
+        self.open_backup(name="k1.encrypted.backup")
+
+    def private_key(self):
+        """The passphrase of the encrypted backup, with the mode that `cais` demands and git does not keep."""
+        key = shutil.copyfile(self.release / "backup.key", self.path / "backup.key")
+        key.chmod(0o600)
+        return key
 
     def record(self, name):
         """What this manager answers."""
-        done = tool("record.py", f"http://{self.api(name)}", harness.CAIS, self.path / name, **self.clock, **self.key)
+        done = tool("record.py", self.requests, self.release / "cluster.json", f"http://{self.api(name)}", harness.CAIS, self.path / name,
+                    CAIS_CLOCK_AHEAD_S=str(self.ahead_s))
         assert done.returncode == 0, done.stderr
         return done.stdout
 
     def assert_whole(self, name):
-        done = harness.Lab.verb("storage", "check", self.path / name)
+        done = harness.Lab.verb("storage", "check", self.path / name, *self.disk_key)
         assert done.returncode == 0, done.stdout + done.stderr
 
     def assert_as_before(self, name):
         """It answers as the release did, and its tables fit each other."""
         self.assert_whole(name)
-        now = self.path / "now.json"
-        now.write_text(self.record(name))
-        compared = compare(self.release, now)
+        compared = self.compare(self.record(name))
         assert compared.returncode == 0, compared.stdout + compared.stderr
 
-
-def compare(release, now):
-    return tool("compare.py", release / "expected.json", now, release / "differences.txt")
+    def compare(self, record):
+        (self.path / "now.json").write_text(record)
+        return tool("compare.py", self.release / "expected.json", self.path / "now.json", *self.differences)

@@ -1,5 +1,6 @@
 """What a released version left is read by this one, and what people typed for it is still understood."""
 import json
+import shutil
 
 import pytest
 
@@ -25,13 +26,31 @@ def test_all_that_was_stored_is_answered_as_before(state, opened):
     state.assert_as_before("m1")
 
 
-def test_a_loss_is_noticed(release, tmp_path):
+@pytest.mark.parametrize("release", released.RELEASES[1:], ids=lambda path: path.name)  # 0.1.0 has no encryption.
+def test_an_encrypted_backup_is_answered_as_before(state):
+    state.open_encrypted_backup()
+    state.assert_as_before("m1")
+
+
+@pytest.mark.parametrize("release", released.RELEASES[-1:], ids=lambda path: path.name)
+def test_the_loss_of_the_stores_outside_raft_is_noticed(state):
+    state.unpack()
+    for store in ("audit", "cost", "logs", "metrics"):
+        shutil.rmtree(state.path / "m1" / store)
+    state.open_directory()
+    compared = state.compare(state.record("m1"))
+    assert compared.returncode == 1
+    for member in ("cloudtrail.LookupEvents Events.-:", "cais.cost recordedSince:", "logs.FilterLogEvents events.-:",
+                   "cloudwatch.GetMetricStatistics Datapoints.-:"):
+        assert f"\n{member}" in f"\n{compared.stdout}"
+
+
+def test_a_loss_is_noticed(release, state):
     answers = json.loads((release / "expected.json").read_text())
     lost = next(request for request in answers if request.startswith("ecs.DescribeTaskDefinition "))
     del answers[lost]["taskDefinition"]["containerDefinitions"][0]["image"]
     del answers["ecs.ListClusters {}"]["clusterArns"][0]
-    (tmp_path / "now.json").write_text(json.dumps(answers))
-    compared = released.compare(release, tmp_path / "now.json")
+    compared = state.compare(json.dumps(answers))
     assert compared.returncode == 1
     for member in ("ecs.DescribeTaskDefinition taskDefinition.containerDefinitions.image:", "ecs.ListClusters clusterArns.-:"):
         assert f"\n{member}" in f"\n{compared.stdout}"

@@ -1,4 +1,4 @@
-"""From the version that people run to this one, and back: managers one at a time, workers before and after them."""
+"""From each released version to this one, and back: managers one at a time, workers before and after them."""
 import collections
 import json
 import subprocess
@@ -8,14 +8,31 @@ import pytest
 import harness
 import managers
 import released
-from upgrades import NAMES, Writer, has_every_write, listed, replace
+from upgrades import NAMES, Writer, has_every_write, listed, replace, stop
 
 NEW = harness.CAIS
 
 
-@pytest.fixture(scope="module")
-def old():
-    return released.last_program()
+@pytest.fixture(params=released.VERSIONS)
+def version(request):
+    return request.param
+
+
+@pytest.fixture
+def old(version):
+    return released.program(version)
+
+
+@pytest.fixture
+def old_level(version):
+    return json.loads((released.TOOLS / version / "cluster.json").read_text())["level"]
+
+
+@pytest.fixture
+def state(version, tmp_path):
+    made = released.State(tmp_path, released.TOOLS / version)
+    yield made
+    made.end()
 
 
 def said(program, *words):
@@ -93,13 +110,21 @@ def service(cluster, old):
     harness.kill_tasks(made.known)
 
 
-def test_forth_and_back_and_forth(cluster, service, old):
+def default_rule(cluster):
+    """Whom the default security group lets in."""
+    (group,) = cluster.client("m1", service="ec2").describe_security_groups()["SecurityGroups"]
+    return group["IpPermissions"][0]
+
+
+def test_forth_and_back_and_forth(cluster, service, old, old_level):
+    new_level = json.loads(said(NEW, "version", "--json"))["highestLevel"]
+    rule = default_rule(cluster) if old_level > 1 else None  # 0.1.0 has no security groups.
     service.worker("w11", old)
     service.worker("w12", NEW)
     service.grow("m1")
     with Writer(cluster) as writer:
         for name in NAMES:
-            replace(cluster, name, NEW, "--max-level", 1)
+            replace(cluster, name, NEW, "--max-level", old_level)
             writer.wait_for(5)
         service.grow("m1")
         service.worker("w11", NEW)
@@ -108,30 +133,53 @@ def test_forth_and_back_and_forth(cluster, service, old):
             replace(cluster, name, old)
             writer.wait_for(5)
         service.grow("m1")
-        assert listed(cluster)["level"] == 1
+        assert listed(cluster)["level"] == old_level
         for name in NAMES:
             replace(cluster, name, NEW)
             writer.wait_for(5)
-        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == 2, 10)
+        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == new_level, 10)
         service.grow("m1")
-    (group,) = cluster.client("m1", service="ec2").describe_security_groups()["SecurityGroups"]
-    assert group["IpPermissions"][0]["IpRanges"] == [{"CidrIp": "0.0.0.0/0"}]  # Nobody is shut out by the upgrade.
+    if rule:
+        assert default_rule(cluster) == rule
+    else:
+        assert default_rule(cluster)["IpRanges"] == [{"CidrIp": "0.0.0.0/0"}]  # Nobody is shut out by the upgrade.
     for name in NAMES:
         has_every_write(cluster, name, writer)
 
 
 @pytest.mark.parametrize("newer_leads", (True, False))
-def test_an_image_of_the_state_is_read_by_the_other_version(newer_leads, old, tmp_path):
-    state = released.State(tmp_path, released.RELEASES[-1])
+def test_a_snapshot_is_read_by_the_other_version(newer_leads, old, state):
     state.programs = {"m1": NEW, "m2": old} if newer_leads else {"m1": old, "m2": NEW}
-    try:
-        state.open_backup(*(("--max-level", 1) if newer_leads else ()))
-        harness.wait_until("its token is there", state.token_file().exists, 10)
-        state.join("m2", "b")
-        state.wait_roles({"m1": "voter", "m2": "voter"})
-        state.assert_as_before("m2")
-    finally:
-        state.end()
+    state.open_backup(*(("--max-level", state.level) if newer_leads else ()))
+    harness.wait_until("its token is there", state.token_file().exists, 10)
+    state.join("m2", "b")
+    state.wait_roles({"m1": "voter", "m2": "voter"})
+    state.assert_as_before("m2")
+
+
+def test_a_directory_goes_back_until_the_level_rises(old, state):
+    """With the stores outside Raft, which no snapshot has."""
+    state.open_directory("--max-level", state.level)
+    stop(state, "m1")
+    state.programs["m1"] = old
+    state.start("m1")
+    state.leader()
+    state.assert_as_before("m1")
+
+    stop(state, "m1")
+    state.programs["m1"] = NEW
+    state.start("m1")
+    harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level, 20)
+    state.verb("m1", "backup", state.path / "new.backup")
+    stop(state, "m1")
+    state.programs["m1"] = old
+    state.start("m1")
+    assert state.wait_end("m1") != 0
+    assert "its cluster has risen to a level" in state.log("m1").splitlines()[-1]
+    restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2"], stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=20 * harness.PATIENCE)
+    assert restored.returncode != 0 and not (state.path / "m2").exists()
+    assert ("is of another version" if state.level == 1 else "restore it with a newer one") in restored.stderr
 
 
 def test_a_lab_is_taken_up(old, fresh_lab):
@@ -148,6 +196,7 @@ def test_a_lab_is_taken_up(old, fresh_lab):
     assert len(fresh_lab.wait_serving(3)) == 3
 
 
+@pytest.mark.parametrize("version", ["0.1.0"])  # It keeps no audit trail.
 def test_an_older_manager_is_named_where_its_records_are_missing(cluster):
     cluster.programs["m1"] = NEW
     cluster.more = ["--max-level", 1]

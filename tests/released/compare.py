@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What two records of one cluster (record.py) differ in, less the differences that are intended.
 
-Usage: compare.py BEFORE NOW [DIFFERENCES]. Exits 1 if there are others.
+Usage: compare.py BEFORE NOW [DIFFERENCES]... Exits 1 if there are others.
 
 DIFFERENCES has a row for each: the operation, the member by its path, and the reason. `*` stands for anything, items of a list
 have the list's path, and a row holds for what is in its member too.
@@ -11,7 +11,7 @@ import fnmatch
 import json
 import pathlib
 import sys
-from typing import Any, Iterator, NamedTuple, Optional
+from typing import Any, Iterator, NamedTuple
 
 SHOWN = 300
 
@@ -55,6 +55,8 @@ def differences(request: str, member: str, was: Any, now: Any) -> Iterator[Diffe
     elif isinstance(was, list) and isinstance(now, list):
         yield from (Difference(request, f"{member}.-", item, ABSENT) for item in was if item not in now)
         yield from (Difference(request, f"{member}.+", ABSENT, item) for item in now if item not in was)
+        if all(item in now for item in was) and all(item in was for item in now):  # Only the number of equal items differs.
+            yield Difference(request, member, was, now)
     elif was != now:
         yield Difference(request, member, was, now)
 
@@ -63,7 +65,7 @@ def unexpected(before: dict[str, Any], now: dict[str, Any], intended: list[Row])
     """By operation and member."""
     found = collections.defaultdict(list)
     for each in compared(before, now):
-        operation = each.request.partition(" {")[0]
+        operation = each.request.partition(" ")[0]
         if not any(row.covers(operation, each.member) for row in intended):
             found[operation, each.member].append(each)
     return found
@@ -79,9 +81,9 @@ def shown(value: Any) -> str:
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}…"
 
 
-def main(before: str, now: str, intended: Optional[str] = None) -> int:
+def main(before: str, now: str, *intended: str) -> int:
     records = [json.loads(pathlib.Path(each).read_text()) for each in (before, now)]
-    found = unexpected(*records, rows(pathlib.Path(intended).read_text()) if intended else [])
+    found = unexpected(*records, [row for each in intended for row in rows(pathlib.Path(each).read_text())])
     for (operation, member), each in found.items():
         print(f"{operation} {member or '*'}: in {len(each)} places, first in {each[0].request.partition(' ')[2]}")
         print(f"    was {shown(each[0].was)}\n    is  {shown(each[0].now)}")

@@ -9,7 +9,7 @@ import sys
 from typing import Iterator, Optional
 
 OPTION = re.compile(r"^ {2,6}(?:(-\w), )?(--[a-z][a-z0-9-]*)", re.M)
-DEPTH = 2  # cais storage check
+DEPTH = 3  # cais cost prices set
 
 
 def help_of(program: str, verbs: tuple[str, ...]) -> Optional[str]:
@@ -28,7 +28,7 @@ def flags(program: str, verbs: tuple[str, ...] = ()) -> Iterator[str]:
         yield name
         yield from (f"{name} {flag}" for option in OPTION.findall(said) for flag in option if flag)
     if len(verbs) < DEPTH:
-        for verb in set(re.findall(r"^  ([a-z][a-z-]+)", said, re.M)):
+        for verb in set(re.findall(r"^  (?!or:)([a-z][a-z-]+)", said, re.M)):
             yield from flags(program, (*verbs, verb))
 
 

@@ -1,146 +1,150 @@
 #!/usr/bin/env python3
-"""What a cluster answers when it is asked for everything that it keeps, as JSON.
+"""Sends the requests of a record to a cluster again, and prints the new record.
 
-Usage: record.py URL [CAIS DIR]. The access key is in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. With CAIS, the program, and
-DIR, the directory of a manager of this machine, operator's lists are in it too.
+Usage: record.py RECORD CLUSTER URL CAIS DIR. CLUSTER is a cluster.json, with the access keys. DIR is the directory of the manager at
+URL, for the commands of the program CAIS. CAIS_CLOCK_AHEAD_S is how far that manager's clock is ahead.
 
-An entry is the operation and its request, and the answer as it came: requests are signed and sent as they are, so that no
-member gets lost that an SDK does not know yet.
+A record is a JSON object that maps requests to answers. Requests are written like this:
+
+    ecs.ListTasks {"cluster": "default"}       JSON protocols: the body
+    iam.GetUser {"UserName": "ann"}            query protocols: the form
+    fis.ListExperiments {"path": "/experiments"}    REST protocols: a GET; with "body", a POST
+    sts.GetCallerIdentity {} as ann            signed with another key of CLUSTER
+    cais.cost ["prices", "list"]               a command and its arguments (default: list), run with --json
+
+No SDK builds requests or parses answers: it would drop the members that it does not know. The word URL stands for the manager's.
+Events and join tokens that are newer than the state are left out, since every manager that opens it adds some.
 """
 import http.client
 import json
 import os
+import pathlib
 import subprocess
 import sys
-from typing import Any, Iterable, Optional
-from urllib.parse import urlsplit
+import time
+from typing import Any
+from urllib.parse import urlencode, urlsplit
+from xml.etree import ElementTree
 
 import botocore.auth
 import botocore.awsrequest
 import botocore.credentials
 
 TARGETS = {
-    "ecs": "AmazonEC2ContainerServiceV20141113.",
-    "secretsmanager": "secretsmanager.",
-    "ssm": "AmazonSSM.",
-    "application-autoscaling": "AnyScaleFrontendService.",
-    "servicediscovery": "Route53AutoNaming_v20170314.",
+    "acm": "CertificateManager",
+    "application-autoscaling": "AnyScaleFrontendService",
+    "cloudtrail": "com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101",
+    "cloudwatch": "GraniteServiceVersion20100801",
+    "codedeploy": "CodeDeploy_20141006",
+    "ecr": "AmazonEC2ContainerRegistry_V20150921",
+    "ecs": "AmazonEC2ContainerServiceV20141113",
+    "events": "AWSEvents",
+    "logs": "Logs_20140328",
+    "secretsmanager": "secretsmanager",
+    "servicediscovery": "Route53AutoNaming_v20170314",
+    "sqs": "AmazonSQS",
+    "ssm": "AmazonSSM",
 }
-ATTRIBUTES = ("rack", "ssd", "room", "flag", "ecs.availability-zone", "cais.runtime")
-LISTS = ("workers", "zone", "token", "keys")
-TIMEOUT_S = 20
+JSON_1_0 = ("cloudwatch", "sqs")
+QUERY_VERSIONS = {"ec2": "2016-11-15", "elbv2": "2015-12-01", "iam": "2010-05-08", "sns": "2010-03-31", "sts": "2011-06-15"}
+SIGNING_NAMES = {"cloudwatch": "monitoring", "elbv2": "elasticloadbalancing"}
+REQUEST_IDS = ("requestId", "RequestId", "RequestID", "ResponseMetadata")
+HANG_S = 120
 
 
-class Recorder:
-    def __init__(self, url: str) -> None:
-        self.url = url
-        self.connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=TIMEOUT_S)
-        self.key = botocore.credentials.Credentials(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"])
-        self.answers: dict[str, Any] = {}
+def encode(service: str, operation: str, request: dict[str, Any]) -> tuple[str, str, dict[str, str], str]:
+    """Method, path, headers and body."""
+    if service in TARGETS:
+        kind = f"application/x-amz-json-{'1.0' if service in JSON_1_0 else '1.1'}"
+        return "POST", "/", {"Content-Type": kind, "X-Amz-Target": f"{TARGETS[service]}.{operation}"}, json.dumps(request)
+    if service in QUERY_VERSIONS:
+        form = urlencode({"Action": operation, "Version": QUERY_VERSIONS[service], **request})
+        return "POST", "/", {"Content-Type": "application/x-www-form-urlencoded"}, form
+    if "body" in request:
+        return "POST", request["path"], {"Content-Type": "application/json"}, json.dumps(request["body"])
+    return "GET", request["path"], {}, ""
 
-    def post(self, service: str, operation: str, request: dict[str, Any]) -> dict[str, Any]:
-        headers = {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": TARGETS[service] + operation}
-        signed = botocore.awsrequest.AWSRequest("POST", self.url + "/", headers, json.dumps(request))
-        botocore.auth.SigV4Auth(self.key, service, "us-east-1").add_auth(signed)
-        self.connection.request("POST", "/", signed.data, dict(signed.headers.items()))
-        return json.loads(self.connection.getresponse().read())
 
-    def ask(self, service: str, operation: str, /, **request: Any) -> dict[str, Any]:
-        """All pages of an answer, in one."""
-        whole = self.post(service, operation, request)
+def from_xml(element: ElementTree.Element) -> Any:
+    children = [(child.tag.rpartition("}")[2], from_xml(child)) for child in element]
+    if children and children[0][0] in ("item", "member", "entry"):
+        return [value for _, value in children]
+    assert len(dict(children)) == len(children), f"{element.tag} repeats a member"
+    return dict(children) or element.text or ""
+
+
+def decode(text: str) -> dict[str, Any]:
+    if not text.startswith("<"):
+        return json.loads(text or "{}")
+    return {name: value for name, value in from_xml(ElementTree.fromstring(text)).items() if name not in REQUEST_IDS}
+
+
+def until(moment: float, name: str, value: Any) -> Any:
+    """The value without the events and tokens that were made from that moment on."""
+    if isinstance(value, dict):
+        return {key: until(moment, key, each) for key, each in value.items()}
+    if isinstance(value, list) and name in ("events", "tokens"):
+        return [each for each in value if isinstance(each, str) or each.get("createdAt", each.get("time", 0)) < moment]
+    if isinstance(value, list):
+        return [until(moment, "", each) for each in value]
+    return value
+
+
+class Client:
+    def __init__(self, cluster: str, url: str, program: str, directory: str, ahead_s: int) -> None:
+        told = json.loads(pathlib.Path(cluster).read_text())
+        self.recorded = told["recorded"]
+        self.keys = {"": told, **told.get("others", {})}
+        self.url, self.program, self.directory, self.ahead_s = url, program, directory, ahead_s
+        self.status = 0  # Of the last HTTP answer.
+
+    def sign(self, request: botocore.awsrequest.AWSRequest, service: str, user: str) -> None:
+        """By the manager's clock. SigV4Auth.add_auth() would use this machine's."""
+        key = botocore.credentials.Credentials(self.keys[user]["key"], self.keys[user]["secret"])
+        auth = botocore.auth.SigV4Auth(key, SIGNING_NAMES.get(service, service), "us-east-1")
+        now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() + self.ahead_s))
+        request.context["timestamp"] = request.headers["X-Amz-Date"] = now
+        signature = auth.signature(auth.string_to_sign(request, auth.canonical_request(request)), request)
+        request.headers["Authorization"] = (f"AWS4-HMAC-SHA256 Credential={auth.scope(request)}, "
+                                            f"SignedHeaders={auth.signed_headers(auth.headers_to_sign(request))}, Signature={signature}")
+
+    def call(self, service: str, operation: str, request: dict[str, Any], user: str) -> dict[str, Any]:
+        method, path, headers, body = encode(service, operation, request)
+        signed = botocore.awsrequest.AWSRequest(method, self.url + path, headers, body.replace('"URL/', f'"{self.url}/'))
+        self.sign(signed, service, user)
+        connection = http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=HANG_S)
+        connection.request(method, path, signed.data or None, dict(signed.headers.items()))
+        answer = connection.getresponse()
+        self.status, text = answer.status, answer.read().decode()
+        connection.close()
+        return decode(text.replace(self.url, "URL"))
+
+    def all_pages(self, service: str, operation: str, request: dict[str, Any], user: str) -> dict[str, Any]:
+        whole = self.call(service, operation, request, user)
         for name in ("nextToken", "NextToken"):
             while token := whole.pop(name, None):
-                page = self.post(service, operation, {**request, name: token})
+                page = self.call(service, operation, {**request, name: token}, user)
                 whole = {**whole, **page, **{k: v + page[k] for k, v in whole.items() if isinstance(v, list) and k in page}}
-        self.answers[f"{service}.{operation} {json.dumps(request, sort_keys=True)}"] = whole
         return whole
 
-    def ecs(self, operation: str, /, **request: Any) -> dict[str, Any]:
-        return self.ask("ecs", operation, **request)
+    def command(self, words: list[str]) -> Any:
+        printed = subprocess.run([self.program, *words, "--json", "--dir", self.directory], check=True, stdout=subprocess.PIPE,
+                                 text=True, timeout=HANG_S).stdout
+        return [json.loads(line) for line in printed.splitlines()] if words[0] == "events" else json.loads(printed)
+
+    def answer(self, line: str) -> Any:
+        name, _, rest = line.partition(" ")
+        service, operation = name.split(".")
+        request, end = json.JSONDecoder().raw_decode(rest or '["list"]')
+        if service == "cais":
+            return until(self.recorded, operation, self.command([operation, *request]))
+        return until(self.recorded, operation, self.all_pages(service, operation, request, rest[end:].removeprefix(" as ")))
 
 
-def names(answer: dict[str, Any], member: str) -> list[str]:
-    return sorted(answer.get(member, []))
-
-
-def record_cluster(of: Recorder, cluster: str) -> None:
-    for service in names(of.ecs("ListServices", cluster=cluster), "serviceArns"):
-        record_service(of, cluster, service)
-    for status in ("RUNNING", "STOPPED"):
-        for task in names(of.ecs("ListTasks", cluster=cluster, desiredStatus=status), "taskArns"):
-            of.ecs("DescribeTasks", cluster=cluster, tasks=[task], include=["TAGS"])
-            of.ecs("GetTaskProtection", cluster=cluster, tasks=[task])
-    for status in ("ACTIVE", "DRAINING"):
-        for instance in names(of.ecs("ListContainerInstances", cluster=cluster, status=status), "containerInstanceArns"):
-            of.ecs("DescribeContainerInstances", cluster=cluster, containerInstances=[instance], include=["TAGS", "CONTAINER_INSTANCE_HEALTH"])
-    for name in ATTRIBUTES:
-        of.ecs("ListAttributes", cluster=cluster, targetType="container-instance", attributeName=name)
-
-
-def record_service(of: Recorder, cluster: str, service: str) -> None:
-    of.ecs("DescribeServices", cluster=cluster, services=[service], include=["TAGS"])
-    of.ecs("DescribeTaskSets", cluster=cluster, service=service, include=["TAGS"])
-    for each in of.ecs("ListServiceDeployments", cluster=cluster, service=service).get("serviceDeployments", []):
-        answer = of.ecs("DescribeServiceDeployments", serviceDeploymentArns=[each["serviceDeploymentArn"]])
-        for deployment in answer.get("serviceDeployments", []):
-            of.ecs("DescribeServiceRevisions", serviceRevisionArns=[deployment["targetServiceRevision"]["arn"]])
-
-
-def record_ecs(of: Recorder) -> None:
-    of.ecs("ListAccountSettings")
-    of.ecs("ListAccountSettings", effectiveSettings=True)
-    of.ecs("DescribeCapacityProviders", include=["TAGS"])
-    for status in ("ACTIVE", "INACTIVE"):
-        of.ecs("ListTaskDefinitionFamilies", status=status)
-        for definition in names(of.ecs("ListTaskDefinitions", status=status), "taskDefinitionArns"):
-            of.ecs("DescribeTaskDefinition", taskDefinition=definition, include=["TAGS"])
-    clusters = names(of.ecs("ListClusters"), "clusterArns")
-    of.ecs("DescribeClusters", clusters=[*clusters, "deleted"], include=["ATTACHMENTS", "CONFIGURATIONS", "SETTINGS", "STATISTICS", "TAGS"])
-    for cluster in clusters:
-        record_cluster(of, cluster)
-    record_service(of, "default", "removed")  # It was deleted, and is in no list.
-
-
-def record_secrets(of: Recorder) -> None:
-    for secret in of.ask("secretsmanager", "ListSecrets", IncludePlannedDeletion=True)["SecretList"]:
-        name = secret["Name"]
-        of.ask("secretsmanager", "DescribeSecret", SecretId=name)
-        versions = of.ask("secretsmanager", "ListSecretVersionIds", SecretId=name, IncludeDeprecated=True)
-        for version in versions.get("Versions", []):
-            of.ask("secretsmanager", "GetSecretValue", SecretId=name, VersionId=version["VersionId"])
-    for parameter in of.ask("ssm", "DescribeParameters")["Parameters"]:
-        of.ask("ssm", "GetParameter", Name=parameter["Name"], WithDecryption=True)
-        of.ask("ssm", "ListTagsForResource", ResourceType="Parameter", ResourceId=parameter["Name"])
-
-
-def record_scaling(of: Recorder) -> None:
-    for operation in ("DescribeScalableTargets", "DescribeScalingPolicies", "DescribeScalingActivities"):
-        of.ask("application-autoscaling", operation, ServiceNamespace="ecs")
-
-
-def record_discovery(of: Recorder) -> None:
-    for namespace in of.ask("servicediscovery", "ListNamespaces")["Namespaces"]:
-        of.ask("servicediscovery", "GetNamespace", Id=namespace["Id"])
-        of.ask("servicediscovery", "ListTagsForResource", ResourceARN=namespace["Arn"])
-    for service in of.ask("servicediscovery", "ListServices")["Services"]:
-        of.ask("servicediscovery", "GetService", Id=service["Id"])
-        of.ask("servicediscovery", "ListInstances", ServiceId=service["Id"])
-
-
-def operator_lists(program: str, directory: str) -> Iterable[tuple[str, Any]]:
-    for what in LISTS:
-        done = subprocess.run([program, what, "list", "--json", "--dir", directory], check=True, stdout=subprocess.PIPE, timeout=TIMEOUT_S)
-        yield f"cais.{what}", json.loads(done.stdout)
-
-
-def main(url: str, program: Optional[str] = None, directory: Optional[str] = None) -> None:
-    recorder = Recorder(url)
-    for record in (record_ecs, record_secrets, record_scaling, record_discovery):
-        record(recorder)
-    if program and directory:
-        recorder.answers.update(operator_lists(program, directory))
-    json.dump(recorder.answers, sys.stdout, indent=1, sort_keys=True, ensure_ascii=False)
-    print()
+def main(record: str, cluster: str, url: str, program: str, directory: str) -> None:
+    client = Client(cluster, url, program, directory, int(os.environ.get("CAIS_CLOCK_AHEAD_S", 0)))
+    answers = {request: client.answer(request) for request in json.loads(pathlib.Path(record).read_text())}
+    print(json.dumps(answers, indent=1, sort_keys=True, ensure_ascii=False))
 
 
 if __name__ == "__main__":
