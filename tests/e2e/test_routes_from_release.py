@@ -19,7 +19,7 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
     missing = machines.missing()
     if missing:
         pytest.skip(missing)
-    old = released.last_program()
+    old = released.program("0.1.0")
     with machines.Machines(tmp_path) as site:
         a, b = site.machine("a", number=11), site.machine("b", number=89)  # Their addresses lead to the same subnet.
         (manager,) = site.managers(a, program=old)
