@@ -4,17 +4,16 @@ to the next one when it is killed.
 The workers are those of bench_c1m. They are back when each has registered with a leader anew.
 """
 import statistics
-import sys
 import time
 
 import clusters
 import common
 import harness
-from bench_c1m import FLAGS, ZONES, Hollow, cluster
+from bench_c1m import FLAGS, LOST_S, ZONES, Hollow, cluster
 from bench_idle import cpu_seconds
 
-ROUNDS = 5
-WORKERS = 5000
+ROUNDS = common.size(5, 1)
+WORKERS = common.size(5000, 3)
 BOUND_S = 120
 
 
@@ -27,11 +26,11 @@ def run(rounds):
         managers.api(leader).ask("CreateCluster")
         before = managers.memory_kb(leader)
         began = time.monotonic()
-        hollow.begin(WORKERS)
+        hollow.begin(WORKERS, measures=False)
         figures = {"agent_workers": WORKERS, "agent_join_s": round(wait_back(hollow, began), 1)}
         harness.wait_until("all are counted",
                            lambda: cluster(managers.api(leader))["registeredContainerInstancesCount"] == WORKERS, BOUND_S)
-        time.sleep(2 * int(FLAGS[1]) / 3 / 1000)  # Each has had an answer to its first Pull, and waits again.
+        time.sleep(common.size(2 * LOST_S / 3, 0))  # Each has had an answer to its first Pull, and waits again.
         figures["agent_leader_kib_each"] = round((managers.memory_kb(leader) - before) / WORKERS, 1)
         took = [fail_over(managers, hollow) for _ in range(rounds or ROUNDS)]
         for at, name in enumerate(("agent_back_s", "agent_back_leader_cpu_s")):
@@ -62,5 +61,5 @@ def fail_over(managers, hollow):
     managers.start(killed)
     harness.wait_until("it is back", lambda: managers.role(killed) == "voter" and managers.caught_up(killed), BOUND_S)
     later = managers.status(managers.leader())["term"]
-    print(f"back: {took:.2f} s, {spent:.2f} s of the leader's processor", file=sys.stderr, flush=True)
+    common.progress(f"back: {took:.2f} s, {spent:.2f} s of the leader's processor")
     return took, spent, later - term

@@ -17,15 +17,16 @@ import time
 import common
 import harness
 
-CLIENTS = 64
-SECONDS = 1  # A shared machine's speed changes within seconds: many short rounds, and ratios within each.
-ROUNDS = 25
-LOGGED_SECONDS = 4
+CLIENTS = common.size(64, 2)
+SECONDS = common.size(1, 0.05)  # A shared machine's speed changes within seconds: many short rounds, and ratios within each.
+ROUNDS = common.size(25, 1)
+LOGGED_SECONDS = common.size(4, 0.05)
 ANSWERS = 9001  # The port at which every address of 127.0.0.0/8 answers.
 PORT, BY_HAND, SAME_JOB = 8090, "127.0.0.9:8090", "127.0.0.10:8090"
 NODES = ("w1", "w2", "w3")
-GROUPS, TARGETS_EACH = 100, 10
-TASK_ROUNDS = 5
+GROUPS, TARGETS_EACH = common.size((100, 10), (1, 2))
+LOST_ZONES = common.size(harness.ZONES, harness.ZONES[:1])
+TASK_ROUNDS = common.size(5, 1)
 CHECK_S = 5
 ASK_EVERY_S, PATIENCE_S = 0.05, 2  # Of the requests that find out who still gets some.
 DEFAULTS = """
@@ -81,7 +82,7 @@ def haproxy(path, text):
         yield
     finally:
         child.terminate()
-        child.wait(10)
+        child.wait(60)
 
 
 class Balancer:
@@ -153,7 +154,7 @@ def throughput(lab, balancer, rounds):
     for ratio, other in (("balance_", "balance_by_hand_"), ("balance_same_job_", "balance_same_job_")):
         for name, of in (("ratio", "per_s"), ("p99_ratio", "p99_us")):
             figures[ratio + name] = round(statistics.median(
-                ours[of] / theirs[of] for ours, theirs in zip(found["balance_"], found[other])), 3)
+                common.ratio(ours[of], theirs[of]) for ours, theirs in zip(found["balance_"], found[other])), 3)
     return figures | logged_throughput(lab, balancer, figures["balance_per_s"])
 
 
@@ -168,7 +169,7 @@ def logged_throughput(lab, balancer, per_s):
     lost = dropped()
     balancer.log_requests(lab, False)
     harness.wait_until("all of it is sent", lambda: not list(lab.directory.glob("w*/access-logs/*")), 120)
-    return {"balance_logged_ratio": round(figures["per_s"] / per_s, 3), "balance_logged_dropped": lost}
+    return {"balance_logged_ratio": round(common.ratio(figures["per_s"], per_s), 3), "balance_logged_dropped": lost}
 
 
 def first_request(lab, balancer, rounds):
@@ -203,7 +204,10 @@ def first_request(lab, balancer, rounds):
 def memory_mib(directory):
     """Of a node's HAProxy: what its processes have for themselves."""
     pids = [line.split()[0] for line in harness.processes_naming(f"-f {directory}") if "haproxy" in line]
-    rollups = [pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines() for pid in pids]
+    rollups = []
+    for pid in pids:
+        with contextlib.suppress(OSError):  # A process from before a reload has ended.
+            rollups.append(pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines())
     return round(sum(int(line.split()[1]) for lines in rollups for line in lines if line.startswith("Pss:")) / 1024, 1)
 
 
@@ -247,7 +251,8 @@ def lose_task(lab, balancer, group, how):
 
         begun = time.monotonic()
         for pid in pids:
-            os.kill(pid, how)
+            with contextlib.suppress(ProcessLookupError):  # The server's child for one request has ended.
+                os.kill(pid, how)
         harness.wait_until("no node sends it requests", is_out, 60, every=ASK_EVERY_S if how == signal.SIGSTOP else 0.002)
         took_ms = (time.monotonic() - begun) * 1000
     harness.kill_tasks([task.id])
@@ -262,7 +267,7 @@ def task_death(lab, balancer, rounds):
     balancer.forward_now(lab, group)
     ecs.update_service(service="web", desiredCount=2)
     killed = [lose_task(lab, balancer, group, signal.SIGKILL) for _ in range(rounds or TASK_ROUNDS)]
-    hung_ms, _ = lose_task(lab, balancer, group, signal.SIGSTOP)
+    hung_ms, _ = killed[0] if common.SMALLEST else lose_task(lab, balancer, group, signal.SIGSTOP)  # It takes three checks.
     ecs.update_service(service="web", desiredCount=0)
     return {"balance_task_death_ms": round(statistics.median(ms for ms, _ in killed)),
             "balance_task_death_most_ms": round(max(ms for ms, _ in killed)),
@@ -280,7 +285,7 @@ def node_death(lab, balancer):
         hosts = harness.resolve(name, api)
         return len(hosts) == count and all(harness.fetch((host, PORT)) for host in hosts)
 
-    for zone in harness.ZONES:
+    for zone in LOST_ZONES:
         api = next(manager["api"] for manager in lab.managers().values() if manager["zone"] != zone)
         harness.wait_until("all nodes answer", lambda api=api: answering(api, len(NODES)), 60)
         begun = time.monotonic()
@@ -319,6 +324,8 @@ def loaded(lab):
 
 
 def run(rounds):
+    common.need("/usr/sbin/haproxy")
+    common.detect_loss_of(common.LEADER, common.WORKER)
     with contextlib.ExitStack() as stack:
         path = stack.enter_context(common.scratch("balance"))
         stack.enter_context(haproxy(path / "answers.cfg", ANSWERER))

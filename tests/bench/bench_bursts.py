@@ -4,23 +4,19 @@ Those of the burst before are still being removed, as in a rollout.
 """
 import os
 import statistics
-import sys
 import time
 
 import common
+import container_images
 import harness
 
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
-import container_images  # noqa: E402
-
-ROUNDS = 8
-BURST = 100
-AT_ONCE = 10  # As many as RunTask takes.
+ROUNDS = common.size(8, 1)
+BURST = common.size(100, 2)
+AT_ONCE = common.size(10, 2)  # As many as RunTask takes.
 
 
 def run(rounds):
-    if os.geteuid() != 0:
-        raise common.Failed("containers need root")
+    common.need_containers()
     os.environ["CAIS_IMAGE_PULL"] = "once"
     result = {}
     with common.running_lab("bursts", "--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc") as lab:

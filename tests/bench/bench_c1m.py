@@ -7,7 +7,6 @@ a task as running when its worker's report is durable on a majority.
 import contextlib
 import math
 import subprocess
-import sys
 import threading
 import time
 
@@ -16,17 +15,18 @@ import common
 import harness
 from bench_idle import cpu_seconds
 
-TASKS_OF_SERVICE = 1000
+TASKS_OF_SERVICE = common.size(1000, 6)
 TASKS_OF_WORKER = 200
 ZONES = ("us-east-1a", "us-east-1b", "us-east-1c")
-PROBES = 200
+PROBES = common.size(200, 2)
 PROBE_PAUSE_S = 0.01
-LOOK_S = 0.5  # Each look has the managers commit what they hold: a tenth of a second apart, looking costs a tenth of it all.
+LOOK_S = common.size(0.5, 0.05)  # Each look has the managers commit what they hold: a tenth of a second apart, looking costs a tenth of it all.
 BOUND_S = 900
-LOST_S = 9
+FIRST_ANSWER_MS = common.size(100, math.inf)  # A probe that takes longer has waited for a worker's first answer.
+LOST_S = common.size(9, 2)
 FLAGS = ("--worker-lost-ms", LOST_S * 1000)  # 5,000 workers speak every three seconds, not every one.
 DEFINITION = {"family": "c1m", "containerDefinitions": [{"name": "one", "image": "none", "cpu": 8, "memory": 16}]}
-tasks = 1_000_000
+tasks = common.size(1_000_000, 6)
 
 
 def run(_):
@@ -42,7 +42,7 @@ def run(_):
         wait("the workers are registered", lambda: hollow.all_live() and cluster(api)["registeredContainerInstancesCount"] == workers)
         api.ask("RegisterTaskDefinition", **DEFINITION)
         figures = {"c1m_tasks": services * TASKS_OF_SERVICE, "c1m_workers": workers}
-        wait("each worker has had its first answer", lambda: probe(api, hollow, f"first-{time.monotonic_ns()}", 1)[0] < 100)
+        wait("each worker has had its first answer", lambda: probe(api, hollow, f"first-{time.monotonic_ns()}", 1)[0] < FIRST_ANSWER_MS)
         figures["create_to_assignment_p50_ms"], figures["create_to_assignment_p99_ms"] = probe(api, hollow, "idle")
         wait("the probes are gone", lambda: cluster(api)["runningTasksCount"] == 0)
 
@@ -58,7 +58,7 @@ def run(_):
 
         with spent.of(figures, "c1m_zone_loss_replaced"):
             lost = hollow.lose(ZONES[0])
-            due = time.monotonic() + LOST_S + 1  # Few tasks are replaced between two looks.
+            due = time.monotonic() + common.size(LOST_S + 1, 0)  # Few tasks are replaced between two looks.
             wait("they are given up", lambda: cluster(api)["runningTasksCount"] < figures["c1m_tasks"] or time.monotonic() > due)
             wait("all are replaced", lambda: cluster(api)["runningTasksCount"] == figures["c1m_tasks"]
                  and disconnected(api) == lost)
@@ -124,7 +124,7 @@ class Spent:
         yield
         ended, *after = self.now()
         figures[f"{name}_s"] = round(ended - began, 1)
-        print(f"{name}: {figures[f'{name}_s']} s", file=sys.stderr, flush=True)  # All of it takes minutes.
+        common.progress(f"{name}: {figures[f'{name}_s']} s")  # All of it takes minutes.
         for whose, old, new in zip(("managers", "workers"), before, after):
             figures[f"{name}_{whose}_cpu_s"] = round(sum(new[pid] - old[pid] for pid in new), 1)
 

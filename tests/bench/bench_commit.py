@@ -7,15 +7,14 @@ machine. The same through a lab (`commit_lab_`: its relay carries what managers 
 front too (`commit_front_`). `commit_raw_` is the core without HTTP, with commands of 200 bytes (raw.c).
 """
 import contextlib
-import sys
 
 import clusters
 import common
 
-CLIENTS = (1, 64, 256)
-SECONDS = 4
-ROUNDS = 5
-RAW_CALLS = 4000
+CLIENTS = common.size((1, 64, 256), (2,))
+SECONDS = common.size(4, 0.05)
+ROUNDS = common.size(5, 1)
+RAW_CALLS = common.size(4000, 4)
 raw_only = False
 
 
@@ -27,7 +26,7 @@ def run(rounds):
     figures |= beside_etcd(rounds) | in_a_lab(rounds)
     for clients in CLIENTS:
         if f"etcd_commit_{clients}_per_s" in figures:
-            ratio = figures[f"commit_{clients}_per_s"] / figures[f"etcd_commit_{clients}_per_s"]
+            ratio = common.ratio(figures[f"commit_{clients}_per_s"], figures[f"etcd_commit_{clients}_per_s"])
             figures[f"commit_ratio_{clients}"] = round(ratio, 2)
     return figures
 
@@ -50,8 +49,6 @@ def beside_etcd(rounds):
         common.observe(systems[""][1]())
         if clusters.has_etcd():
             systems["etcd_"] = ("grpc", stack.enter_context(clusters.etcd(path)), "put")
-        else:
-            print("etcd is not installed (deploy/install-deps --bench): not compared", file=sys.stderr)
         return measured(systems, rounds) | cost(rounds, systems[""][1])
 
 
@@ -61,9 +58,9 @@ def cost(rounds, leader):
     for _ in range(rounds):
         address = leader()
         entries, spent = common.Api(address).status()["applied_index"], clusters.processor_us(address)
-        common.steady_load("http", address, CLIENTS[-1], 1, "register")
+        common.steady_load("http", address, CLIENTS[-1], common.size(1, SECONDS), "register")
         spent = clusters.processor_us(address) - spent
-        found.append(spent / (common.Api(address).status()["applied_index"] - entries))
+        found.append(common.ratio(spent, common.Api(address).status()["applied_index"] - entries))
     return {f"commit_{CLIENTS[-1]}_leader_us": round(min(found), 1)}
 
 

@@ -9,6 +9,7 @@ changes, and while the state changes all the time.
 import contextlib
 import json
 import os
+import pathlib
 import statistics
 import subprocess
 import time
@@ -19,14 +20,14 @@ import common
 import harness
 from bench_c1m import DEFINITION, Hollow, cluster, wait
 
-SIZES = (1000, 10000)
+SIZES = common.size((1000, 10000), (60,))
 TASKS_OF_SERVICE = 10
 TASKS_OF_WORKER = 20
-ROUNDS = 5
-WINDOW_S = 10
-PAIRS = 3
-CHANGE_EVERY_S = 0.5
-TOOLS = harness.ROOT / "build" / "browser"
+ROUNDS = common.size(5, 1)
+WINDOW_S = common.size(10, 0.05)
+PAIRS = common.size(3, 1)
+CHANGE_EVERY_S = common.size(0.5, 0.05)
+TOOLS = pathlib.Path(os.environ.get("CAIS_BROWSER_TOOLS", harness.ROOT / "build" / "browser"))
 
 
 @contextlib.contextmanager
@@ -93,5 +94,9 @@ def measure(tasks: int, rounds: int) -> dict[str, float]:
 
 
 def run(rounds: int | None) -> dict[str, float]:
-    common.run([harness.ROOT / "tests/console/install", TOOLS], timeout=120)
+    common.need("chromium", "node")
+    if not common.SMALLEST:
+        common.run([harness.ROOT / "tests/console/install", TOOLS], timeout=120)
+    elif not (TOOLS / "installed.json").exists():  # The smallest size downloads nothing.
+        raise common.Unavailable(f"Playwright is not installed (tests/console/install {TOOLS})")
     return {name: figure for tasks in SIZES for name, figure in measure(tasks, rounds or ROUNDS).items()}

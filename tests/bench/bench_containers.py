@@ -9,29 +9,27 @@ import re
 import shutil
 import statistics
 import subprocess
-import sys
 import time
 
 import common
+import container_images
 import harness
 
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
-import container_images  # noqa: E402
-
-ROUNDS = 31
-BURST = 100
+ROUNDS = common.size(31, 1)
+BURST = common.size(100, 2)
 CLONE_NEWNS, MS_REC, MS_PRIVATE, MNT_DETACH = 0x20000, 0x4000, 0x40000, 2
 SCRIPT = ["sleep", "600"]
 
 
 def run(rounds):
-    if os.geteuid() != 0:
-        raise common.Failed("containers need root")
+    common.need_containers()
     result = {}
     for name in ("crun", "runc"):
         program = shutil.which(name)
         if program:
             result |= {f"{name}_{what}": value for what, value in with_runtime(program, rounds or ROUNDS).items()}
+        else:
+            common.leave_out(f"not run with {name}, which is not installed")
     return result
 
 

@@ -77,7 +77,7 @@ static void fill(struct metric_store *ledger, unsigned services, unsigned days)
         keeping_ms += processor_ms() - begin_ms;
         must_succeed(metric_store_tend(ledger, told->to_s));
     }
-    printf("keeping a stretch of %zu accounts: %.1f ms\n", told->n_entries, keeping_ms / days);
+    printf("cost_accounts: %zu\ncost_store_ms: %.1f\n", told->n_entries, keeping_ms / days);
     message_free(&told->base);
 }
 
@@ -96,8 +96,9 @@ static void report(struct metric_store *ledger, unsigned days, unsigned asked_da
     request.n_group_by = period ? 0 : 1;
     response = cost_report(ledger, &(struct cost_question){&request, &prices, end_ms - 1, NULL});
     must(response != NULL);
-    printf("%u days by %s: %zu rows, %.0f ms\n", asked_days, period ? period : service,
-           response->n_rows, processor_ms() - begin_ms);
+    printf("cost_%u_days_by_%s_ms: %.0f\n", asked_days, period ? period : service,
+           processor_ms() - begin_ms);
+    must(response->n_rows > 0);
     message_free(&response->base);
 }
 
@@ -117,7 +118,7 @@ int main(int argc, char **argv)
     must_succeed(metric_store_open(&config, &ledger));
     fill(ledger, services, days);
     metric_store_size(ledger, &size);
-    printf("files: %.1f MB\n", (double)size.bytes / 1e6);
+    printf("cost_files_mb: %.1f\n", (double)size.bytes / 1e6);
     report(ledger, days, 30, NULL);
     report(ledger, days, days, NULL);
     report(ledger, days, days, month);

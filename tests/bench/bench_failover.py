@@ -18,9 +18,10 @@ import time
 import common
 import harness
 
-ROUNDS = 10
-TASKS = 6
-WRITE_TIMEOUT_S = 0.25
+ROUNDS = common.size(10, 1)
+TASKS = common.size(6, 1)
+WRITE_TIMEOUT_S = common.size(0.25, 1)
+WARM_UP_WRITES = common.size(20, 0)
 PAUSE_MAX_S = 20
 RETRY_S = 0.001
 JOIN_S = 5
@@ -121,6 +122,7 @@ class Cut:
 
 
 def run(rounds):
+    common.detect_loss_of(common.LEADER)
     pauses, acknowledged = {Killed: [], Silent: [], Cut: []}, []
     with common.running_lab("failover") as lab:
         before = lab.identities(lab.web(TASKS))
@@ -150,7 +152,7 @@ def summary(name, pauses):
 
 def one(lab, writer, how):
     """End the leader; milliseconds until writes are acknowledged again. Then all three are well again."""
-    harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > 20, 10, every=0.01)
+    harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > WARM_UP_WRITES, 10, every=0.01)
     leader = lab.leader()
     time.sleep(random.uniform(0, 0.2))  # Any moment between two heartbeats.
     began = how.begin(lab, leader)
@@ -165,7 +167,7 @@ def one(lab, writer, how):
 def hand_over(lab, number):
     """`cais managers transfer` under the writer: the longest time without an acknowledgement around it, and what failed."""
     with Writer(f"127.0.0.1:{lab.port}", f"transfer-{number}") as writer:
-        harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > 20, 10, every=0.01)
+        harness.wait_until("writes are acknowledged", lambda: len(writer.acknowledged) > WARM_UP_WRITES, 10, every=0.01)
         leader, before = lab.leader(), len(writer.acknowledged)
         done = lab.verb("managers", "transfer", "--dir", lab.directory / leader)
         if done.returncode != 0:

@@ -15,9 +15,10 @@ import worker
 from worker import DEFAULT_GROUP, DEFAULT_VPC, made
 
 PROGRAM = common.RELEASE / "tests" / "filter_worker"
-ROUNDS, SECONDS = 5, 2
-GROUPS, MEMBERS, WORKERS = 50, 5000, 100
-CHANGES = STARTS = 10  # In each round.
+ROUNDS = common.size(5, 1)
+TRANSFER = common.size(("--time", "2"), ("--bytes", "1M"))
+GROUPS, MEMBERS, WORKERS = common.size((50, 5000, 100), (2, 4, 2))
+CHANGES = STARTS = common.size(10, 1)  # In each round.
 ANY = {"protocol": -1, "from_port": -1, "to_port": -1, "cidr": "0.0.0.0/0"}
 
 
@@ -63,7 +64,7 @@ def gbit_per_s(client, server):
     with subprocess.Popen(inside(server, "--server", "--one-off", "--forceflush"), stdout=subprocess.PIPE, text=True) as listening:
         try:
             next(line for line in listening.stdout if "listening" in line)
-            found = subprocess.run(inside(client, "--client", server["interface"]["address"], "--time", str(SECONDS), "--json"),
+            found = subprocess.run(inside(client, "--client", server["interface"]["address"], *TRANSFER, "--json"),
                                    stdout=subprocess.PIPE, check=True, timeout=60)
         finally:
             listening.kill()
@@ -91,10 +92,12 @@ def serve(connection, is_filtered):
 
 
 def run(rounds):
-    rounds, ends, found = rounds or ROUNDS, {}, {}
+    common.need("iperf3", "nft", root=True)
+    rounds, ends, found, children = rounds or ROUNDS, {}, {}, []
     for side in ("filtered", "bare"):
         ends[side], theirs = multiprocessing.Pipe()
-        multiprocessing.Process(target=serve, args=(theirs, side == "filtered"), daemon=True).start()
+        children.append(multiprocessing.Process(target=serve, args=(theirs, side == "filtered"), daemon=True))
+        children[-1].start()
         theirs.close()
 
     def by_turns(name, count, sides):
@@ -109,6 +112,8 @@ def run(rounds):
     by_turns("rule_change_ms", rounds * CHANGES, ["filtered"])
     for end in ends.values():
         end.send(None)
+    for child in children:
+        child.join()
     figures = {name: round(statistics.median(values), 1) for name, values in found.items()}
-    ratios = [filtered / bare for filtered, bare in zip(found["filter_filtered_gbit_per_s"], found["filter_bare_gbit_per_s"])]
+    ratios = [common.ratio(filtered, bare) for filtered, bare in zip(found["filter_filtered_gbit_per_s"], found["filter_bare_gbit_per_s"])]
     return {**figures, "filter_throughput_ratio": round(statistics.median(ratios), 3)}

@@ -5,20 +5,22 @@ import time
 import common
 import harness
 
-TASKS = 100  # With ten containers each; --rounds N takes N.
-CONTAINERS = 10
+TASKS = common.size(100, 1)  # With ten containers each; --rounds N takes N.
+CONTAINERS = common.size(10, 3)
 INTERVAL, TIMEOUT, RETRIES = 5, 2, 2
 BOUND = RETRIES * (INTERVAL + TIMEOUT)
 SLACK = 1  # For the way from a worker to who asks.
 CHECK = "read m <{file}; case $m in hang) exec sleep 600 ;; fail) exit 1 ;; esac"
 KINDS = ("well", "hang", "fail")  # A third of the containers is each, and then the next.
+TURNS = common.size(len(KINDS) + 1, 1)
+TURN_S = common.size(BOUND + SLACK, 0.2)
 
 
 def run(rounds):
     with common.running_lab("health", "--managers", "1", "--workers", "2", "--zones", "1") as lab:
         checked = Checked(lab, rounds or TASKS)
         wrong, late = 0, 0.0
-        for turn in range(len(KINDS) + 1):
+        for turn in range(TURNS):
             mistakes, last = checked.turn(turn)
             wrong, late = wrong + mistakes, max(late, last)
         return {"containers": checked.count, "wrong_verdicts": wrong, "bound_s": BOUND, "last_verdict_s": round(late, 1)}
@@ -65,11 +67,11 @@ class Checked:
             file.with_suffix(".new").write_text(kind + "\n")
             file.with_suffix(".new").replace(file)  # No check reads half of it.
         began, last = time.monotonic(), None
-        while time.monotonic() < began + BOUND + SLACK:
+        while time.monotonic() < began + TURN_S:
             asked = time.monotonic() - began
             if self.mistakes(expected) > 0:
                 last = None
             elif last is None:
                 last = asked
             time.sleep(0.2)
-        return self.mistakes(expected), last if last is not None else BOUND + SLACK
+        return self.mistakes(expected), last if last is not None else TURN_S

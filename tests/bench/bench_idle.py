@@ -8,10 +8,10 @@ import time
 import common
 import harness
 
-ROUNDS = 5
-TASKS = 6
-SETTLE_S = 10
-WINDOW_S = 20
+ROUNDS = common.size(5, 1)
+TASKS = common.size(6, 1)
+SETTLE_S = common.size(10, 0)
+WINDOW_S = common.size(20, 0.05)
 
 
 def run(rounds):
@@ -20,8 +20,7 @@ def run(rounds):
         time.sleep(SETTLE_S)
         everything = processes_of(lab)
         windows = [shares(everything) for _ in range(rounds or ROUNDS)]
-        if processes_of(lab) != everything:
-            raise common.Failed("processes came or went: the lab was not idle")
+        common.check_undisturbed(processes_of(lab) == everything, "processes came or went: the lab was not idle")
         return figures(lab, everything, windows)
 
 
@@ -69,5 +68,8 @@ def median_share(windows, pids):
 
 
 def rss_mb(pid):
-    status = pathlib.Path(f"/proc/{pid}/status").read_text()
-    return int(next(line for line in status.splitlines() if line.startswith("VmRSS:")).split()[1]) / 1024
+    """Zero for a process that has ended."""
+    with contextlib.suppress(OSError):
+        lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
+        return sum(int(line.split()[1]) for line in lines if line.startswith("VmRSS:")) / 1024
+    return 0.0

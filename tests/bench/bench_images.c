@@ -12,6 +12,7 @@
 
 #include "server/worker/images/image_internal.h"
 #include "server/worker/runtime/tree.h"
+#include "tests/bench/size.h"
 
 enum { PULLS = 9, ASKS = 51, USES = 10001 };
 
@@ -85,8 +86,8 @@ static void measure(const char *what, const char *reference, size_t count, bool 
             empty();
     }
     qsort(times, count, sizeof *times, compare);
-    printf("%s: median %.0f us, p99 %.0f us of %zu\n", what, times[count / 2],
-           times[count * 99 / 100], count);
+    printf("images_%s_p50_us: %.0f\nimages_%s_p99_us: %.0f\n", what, times[count / 2], what,
+           times[count * 99 / 100]);
 }
 
 int main(int argc, char **argv)
@@ -98,10 +99,10 @@ int main(int argc, char **argv)
         return 2;
     }
     configure(OCI__PULL_BEHAVIOR__ALWAYS, registry);
-    measure("fetched and unpacked", argv[1], PULLS, true);
+    measure("fetched", argv[1], bench_size(PULLS, 1), true);
     acquire(argv[1]);
-    measure("there, and asked for", argv[1], ASKS, false);
+    measure("checked", argv[1], bench_size(ASKS, 1), false);
     configure(OCI__PULL_BEHAVIOR__ONCE, registry);
-    measure("there", argv[1], USES, false);
+    measure("cached", argv[1], bench_size(USES, 1), false);
     return tree_remove(dir) < 0;
 }

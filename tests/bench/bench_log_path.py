@@ -5,9 +5,9 @@ import common
 import log_load
 from common import harness
 
-LINES_PER_S = 50000
-SECONDS = 10
-FAULTS_LINES_PER_S = 10000
+LINES_PER_S = common.size(50000, 100)
+SECONDS = common.size(10, 0.1)
+FAULTS_LINES_PER_S = common.size(10000, 100)
 
 
 def delays_ms(lab: harness.Lab, load: log_load.Load) -> list[int]:
@@ -24,26 +24,37 @@ def delays_ms(lab: harness.Lab, load: log_load.Load) -> list[int]:
                 seen.add(line.number)
                 delays.append(shown_ms - line.ms)
             from_ms = event["timestamp"]
-        return shown_ms > until_ms
+        return shown_ms > until_ms and len(delays) > 1
 
     until_ms = from_ms + SECONDS * 1000
     harness.wait_until("the time is over", follow, SECONDS + 30, every=0.05)
     return delays
 
 
+def lines_written(load: log_load.Load) -> dict[str, int]:
+    return {writer: load.written(writer)[-1].number + 1 for writer in load.writers}
+
+
+def has_sent_all(lab: harness.Lab, load: log_load.Load) -> bool:
+    """Counting is too slow for the full size. At the smallest size the workers' files stay for a heartbeat, which is long there."""
+    if common.SMALLEST:
+        return load.kept() == lines_written(load)
+    return not list(lab.directory.glob("w*/shipping/[0-9a-f]*"))
+
+
 def throughput(lines_per_s: int = LINES_PER_S) -> dict[str, float]:
     """Lines count by the time at which a manager took them. One writer's are followed meanwhile."""
-    with common.running_lab("log-path", "--workers", "3") as lab:
-        load = log_load.Load(lab, "/path", 10, lines_per_s)
+    with common.running_lab("log-path", "--workers", common.size(3, 1)) as lab:
+        load = log_load.Load(lab, "/path", common.size(10, 1), lines_per_s)
         began_ms = log_load.now_ms()
         delays = delays_ms(lab, load)
         ended_ms = log_load.now_ms()
         load.stop()
-        harness.wait_until("the workers have sent all", lambda: not list(lab.directory.glob("w*/shipping/[0-9a-f]*")), 60)
+        harness.wait_until("the workers have sent all", lambda: has_sent_all(lab, load), 60)
         found = [(event["message"], event["ingestionTime"])
                  for event in log_load.events(lab, load.group, endTime=log_load.FOR_EVER_MS)]
         kept = log_load.count_in_order(text for text, _ in found)
-        if kept != {writer: load.written(writer)[-1].number + 1 for writer in load.writers}:
+        if kept != lines_written(load):
             raise common.Failed("the managers lack lines")
     return {"logs_path_per_s": sum(began_ms <= ms < ended_ms for _, ms in found) * 1000 // (ended_ms - began_ms),
             "logs_shown_p50_ms": statistics.median(delays),
@@ -52,5 +63,7 @@ def throughput(lines_per_s: int = LINES_PER_S) -> dict[str, float]:
 
 def faults(_rounds: int | None = None, lines_per_s: int = FAULTS_LINES_PER_S) -> dict[str, float]:
     """100 containers on five workers. It fails if a line is missing, out of order or there twice."""
+    common.need(harness.AWS)
+    common.detect_loss_of(common.LEADER, common.WORKER)
     with common.running_lab("log-faults", "--workers", "5") as lab:
-        return {"logs_outlived_lines": log_load.outlive_faults(lab, 20, lines_per_s, between_ms=5000)}
+        return {"logs_outlived_lines": log_load.outlive_faults(lab, common.size(20, 1), lines_per_s, between_ms=common.size(5000, 0))}

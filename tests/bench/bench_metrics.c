@@ -22,15 +22,13 @@
 #include "proto/base/must.h"
 #include "proto/base/rng.h"
 #include "storage/metrics/store.h"
+#include "tests/bench/size.h"
 
 enum {
-    CONTAINERS = 10000,
     KINDS = 8,
     HOUR_S = 3600,
-    SPAN_S = 1200,    /* Of all containers. */
-    FEW = 20,         /* Containers that stand for all of them for a day, */
-    FLUSH_S = 700,    /* and how often the samples of all are too many for memory. */
-    SERVICES = 10000, /* Series of services. */
+    SPAN_S = 1200, /* Of all containers. */
+    FLUSH_S = 700, /* How often the samples of all containers are too many for memory. */
     DAY_S = 24 * HOUR_S,
     READS = 201,
     BEGIN_S = 1700006400,
@@ -140,14 +138,15 @@ static double bytes_of(const char *begin)
 
 static void measure_containers(void)
 {
-    const double samples = CONTAINERS * KINDS * (SPAN_S / 10.0);
+    const unsigned containers = bench_size(10000, 2);
+    const double samples = containers * KINDS * (SPAN_S / 10.0);
     uint32_t at_s = BEGIN_S;
     double begin_ms, used_ms;
 
     open_store(0);
     begin_ms = now_ms(CLOCK_PROCESS_CPUTIME_ID);
     for (; at_s < BEGIN_S + SPAN_S; at_s += 10) {
-        for (unsigned i = 0; i < CONTAINERS * KINDS; i++)
+        for (unsigned i = 0; i < containers * KINDS; i++)
             add(i / KINDS, i % KINDS, at_s, true);
         must_succeed(metric_store_tend(store, at_s));
     }
@@ -160,16 +159,18 @@ static void measure_containers(void)
 
 /* Bytes of all parts for each sample in them, after so long. A series costs the same among few as
  * among many, if it is flushed as often. */
-static double measure_ladder(uint32_t every_s, unsigned flush_s, uint32_t span_s)
+static double measure_ladder(uint32_t every_s, unsigned flush_s, uint32_t full_span_s)
 {
+    const unsigned few = bench_size(20, 1); /* Containers that stand for all of them. */
+    const uint32_t span_s = bench_size(full_span_s, 2 * flush_s);
     uint32_t at_s = BEGIN_S;
-    double samples = FEW * KINDS * ((double)span_s / every_s), bytes;
+    double samples = few * KINDS * ((double)span_s / every_s), bytes;
 
     open_store(flush_s);
     for (; at_s < BEGIN_S + span_s; at_s += every_s) {
         if ((at_s - BEGIN_S) % flush_s == 0) /* Each tending waits for the disk. */
             must_succeed(metric_store_tend(store, at_s));
-        for (unsigned i = 0; i < FEW * KINDS; i++)
+        for (unsigned i = 0; i < few * KINDS; i++)
             add(i / KINDS, i % KINDS, at_s, every_s < 60);
     }
     must_succeed(metric_store_tend(store, at_s + flush_s));
@@ -201,16 +202,18 @@ static double read_day(unsigned service)
 
 static void measure_reads(void)
 {
+    const unsigned services = bench_size(10000, 2), tend_s = bench_size(60, 6 * HOUR_S);
     double took[READS];
 
     open_store(0);
     for (uint32_t at_s = BEGIN_S; at_s < BEGIN_S + DAY_S; at_s += 60) {
-        for (unsigned i = 0; i < SERVICES; i++)
+        for (unsigned i = 0; i < services; i++)
             add(i, 0, at_s, false);
-        must_succeed(metric_store_tend(store, at_s));
+        if ((at_s - BEGIN_S) % tend_s == 0)
+            must_succeed(metric_store_tend(store, at_s));
     }
     for (unsigned i = 0; i < READS; i++)
-        took[i] = read_day((unsigned)rng_below(&rng, SERVICES));
+        took[i] = read_day((unsigned)rng_below(&rng, services));
     qsort(took, READS, sizeof *took, compare);
     printf("metrics_read_day_ms: %.2f\n", took[READS / 2]);
     close_store();

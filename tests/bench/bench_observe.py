@@ -7,7 +7,7 @@ import bench_measuring
 import common
 
 ROUNDS = 1
-LOGS_MIB = 200
+LOGS_MIB = common.size(200, 1)
 
 
 def run(rounds):

@@ -7,8 +7,10 @@ import container_images
 import machines
 from harness import wait_until
 
-ROUNDS = 7
-SECONDS = 3
+ROUNDS = common.size(7, 1)
+TRANSFER = common.size(("--time", 3), ("--bytes", "1M"))
+PROBE = common.size(("--time", 1), TRANSFER)
+CONNECT_MS = common.size(1000, 30000)
 
 # The least that a machine needs for what a worker does: tasks reach out, and only one port of theirs is open.
 FIREWALL = """table ip by_hand {
@@ -51,22 +53,21 @@ def by_cais(site: machines.Machines) -> tuple[list[str], str]:
     return ["nsenter", f"--net={site.network(tasks[0])}"], machines.address_of(tasks[1])
 
 
-def mbit_per_s(client: list[str], address: str, seconds: int) -> float:
-    done = machines.run(*client, "iperf3", "--json", "--connect-timeout", 1000, "--time", seconds, "--client", address, check=False, timeout=seconds + 30)
+def mbit_per_s(client: list[str], address: str, amount: tuple) -> float:
+    done = machines.run(*client, "iperf3", "--json", "--connect-timeout", CONNECT_MS, *amount, "--client", address, check=False, timeout=40)
     return json.loads(done.stdout).get("end", {}).get("sum_received", {}).get("bits_per_second", 0) / 1e6
 
 
 def run(rounds: int | None) -> dict[str, float]:
-    if why_not := machines.missing():
-        raise common.Failed(why_not)
+    common.need_containers()
+    common.need("iperf3", "wg", "nft")
     with common.scratch("overlay") as path, machines.Machines(path) as site:
         ways = {"cais": by_cais(site), "by_hand": by_hand(site, "hand"), "firewall": by_hand(site, "wall", FIREWALL)}
         for client, address in ways.values():
-            wait_until(f"{address} is reached", lambda client=client, address=address: mbit_per_s(client, address, 1), 30)
-        found = [{name: mbit_per_s(client, address, SECONDS) for name, (client, address) in ways.items()} for _ in range(rounds or ROUNDS)]
-    if not all(rate for each in found for rate in each.values()):
-        raise common.Failed(f"a transfer has failed: {found}")
+            wait_until(f"{address} is reached", lambda client=client, address=address: mbit_per_s(client, address, PROBE), 30)
+        found = [{name: mbit_per_s(client, address, TRANSFER) for name, (client, address) in ways.items()} for _ in range(rounds or ROUNDS)]
+    common.check_undisturbed(all(rate for each in found for rate in each.values()), f"a transfer has failed: {found}")
     return {"overlay_mbit_per_s": round(statistics.median(each["cais"] for each in found)),
             "overlay_by_hand_mbit_per_s": round(statistics.median(each["by_hand"] for each in found)),
-            "overlay_ratio": round(statistics.median(each["cais"] / each["by_hand"] for each in found), 2),
-            "overlay_firewall_ratio": round(statistics.median(each["cais"] / each["firewall"] for each in found), 2)}
+            "overlay_ratio": round(statistics.median(common.ratio(each["cais"], each["by_hand"]) for each in found), 2),
+            "overlay_firewall_ratio": round(statistics.median(common.ratio(each["cais"], each["firewall"]) for each in found), 2)}

@@ -82,20 +82,21 @@ static int compare(const void *left, const void *right)
 }
 
 /* The probe has real-time priority, or it would measure how long it waits for a processor. */
-static void probe(const char *name, struct pair pair, uint64_t until_ns)
+static void probe(const char *name, struct pair pair, uint64_t until_ns, uint64_t duration_ns)
 {
-    size_t most = (until_ns - lane_now_ns()) / 1000 / DELAY_US + 1, count = 0;
+    size_t most = duration_ns / 1000 / DELAY_US + 1, count = 0;
     double *late_us = mem_new_array(double, most);
     struct timeval patience = {.tv_sec = 1};
     uint64_t sent_ns;
 
     setsockopt(pair.caller, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     pthread_setschedparam(pthread_self(), SCHED_FIFO, &(struct sched_param){.sched_priority = 2});
-    while (count < most && (sent_ns = lane_now_ns()) < until_ns) {
+    do {
+        sent_ns = lane_now_ns();
         send(pair.callee, &sent_ns, sizeof sent_ns, 0);
         recv(pair.caller, &sent_ns, sizeof sent_ns, 0);
         late_us[count++] = (double)(lane_now_ns() - sent_ns) / 1000 - DELAY_US;
-    }
+    } while (count < most && lane_now_ns() < until_ns);
     pthread_setschedparam(pthread_self(), SCHED_OTHER, &(struct sched_param){0});
     qsort(late_us, count, sizeof *late_us, compare);
     printf("packets_%s_late_min_us: %.0f\n", name, late_us[0]);
@@ -113,7 +114,7 @@ static double measure(const char *name, void *(*stream)(void *), struct pair pai
     pthread_t thread;
 
     must_do(pthread_create(&thread, NULL, stream, &load) == 0);
-    probe(name, probed, load.until_ns);
+    probe(name, probed, load.until_ns, duration_ns);
     pthread_join(thread, NULL);
     others_ns = used_ns(CLOCK_PROCESS_CPUTIME_ID) - used_ns(CLOCK_THREAD_CPUTIME_ID) - others_ns;
     printf("packets_%s_core_percent: %.0f\n", name,

@@ -5,9 +5,10 @@ The share of a core is that of the thread that lets packets go, which also deliv
 import common
 
 PROGRAM = common.RELEASE / "tests" / "bench_packets"
-ROUNDS, SECONDS = 5, 3
+ROUNDS, SECONDS = common.size((5, 3), (1, 0.05))
 
 
 def run(rounds):
+    common.need_containers()
     found = [common.lines([PROGRAM, SECONDS], 60) for _ in range(rounds or ROUNDS)]
     return common.medians(found, found[0])

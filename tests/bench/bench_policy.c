@@ -10,8 +10,9 @@
 #include "proto/base/must.h"
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
+#include "tests/bench/size.h"
 
-enum { ATTACHED = 10, ROUNDS = 20000, PARSED = 2000, TRIES = 7 };
+enum { ATTACHED = 10, TRIES = 7 };
 
 #define ANN     "arn:aws:iam::000000000000:user/ann"
 #define TASK    "arn:aws:ecs:us-east-1:000000000000:task/default/0123456789abcdef0123456789abcdef"
@@ -59,12 +60,13 @@ static void measure(const char *name, const struct policy_set *set, const char *
         .keys = keys,
         .key_count = sizeof keys / sizeof keys[0],
     };
+    const unsigned rounds = bench_size(20000, 1);
     uint64_t best = UINT64_MAX;
 
     for (int try = 0; try < TRIES; try++) {
         uint64_t begin = now_ns(), took;
 
-        for (int i = 0; i < ROUNDS; i++) {
+        for (unsigned i = 0; i < rounds; i++) {
             struct policy_decision decision;
 
             policy_decide(set, &question, &decision);
@@ -73,7 +75,7 @@ static void measure(const char *name, const struct policy_set *set, const char *
         took = now_ns() - begin;
         best = took < best ? took : best;
     }
-    printf("%s_ns: %.0f\n", name, (double)best / ROUNDS);
+    printf("%s_ns: %.0f\n", name, (double)best / rounds);
 }
 
 /* Attach managed policies, the longest first. */
@@ -125,11 +127,12 @@ static void measure_parsing(void)
 {
     const char *document =
         managed_policy_find("arn:aws:iam::aws:policy/AmazonECS_FullAccess")->document;
+    const unsigned count = bench_size(2000, 1);
     uint64_t begin = now_ns();
 
-    for (int i = 0; i < PARSED; i++)
+    for (unsigned i = 0; i < count; i++)
         policy_free(parse((struct bytes){document, strlen(document)}));
-    printf("policy_parse_ns: %.0f\n", (double)(now_ns() - begin) / PARSED);
+    printf("policy_parse_ns: %.0f\n", (double)(now_ns() - begin) / count);
 }
 
 int main(void)

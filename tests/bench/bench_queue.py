@@ -4,45 +4,53 @@ queue/load.c makes the load for both. Clients are at the leader; a quorum queue'
 Each turn has a new queue, so that it meets nothing that the last one has left.
 """
 import collections
+import contextlib
+import os
 import statistics
 
 import clusters
 import common
 import rabbitmq
 
-CLIENTS = 64
+CLIENTS = common.size(64, 2)
 BATCHES = (1, 10)
-SECONDS = 2
-WAIT_SECONDS = 1
-ROUNDS = 5
+SECONDS = common.size(2, 0.05)
+WAIT_SECONDS = common.size(1, 0.05)
+ROUNDS = common.size(5, 1)
 SQS = common.RELEASE / "tests" / "bench_sqs"
 AMQP = common.RELEASE / "tests" / "bench_amqp"
 
 
-def build() -> None:
-    common.run(["cmake", common.RELEASE], timeout=120)  # The library may have been installed since.
-    if not rabbitmq.is_installed() or "bench_amqp" not in (common.RELEASE / "build.ninja").read_text():
-        raise common.Failed("queue compares with RabbitMQ: apt-get install rabbitmq-server librabbitmq-dev")
-    common.run(["cmake", "--build", common.RELEASE, "--target", SQS.name, AMQP.name], timeout=600)
+def has_rabbitmq() -> bool:
+    if rabbitmq.is_installed():
+        if not os.environ.get("BENCH_BUILD"):
+            common.run(["cmake", common.RELEASE], timeout=120)  # The library may have been installed since.
+        if AMQP.name in (common.RELEASE / "build.ninja").read_text():
+            common.build([AMQP.name])
+    if rabbitmq.is_installed() and AMQP.exists():
+        return True
+    common.leave_out("not compared with RabbitMQ, which needs rabbitmq-server, librabbitmq-dev and the target bench_amqp")
+    return False
 
 
 def run(rounds: int | None) -> dict[str, float]:
-    build()
+    compared = has_rabbitmq()
     found = collections.defaultdict(list)
     with common.scratch("queue") as path, clusters.Managers(path) as managers:
         managers.begin_three()
-        with rabbitmq.running(path) as rabbit:
+        with rabbitmq.running(path) if compared else contextlib.nullcontext() as rabbit:
+            theirs = {"rabbitmq": (AMQP, rabbit.addresses)} if compared else {}
             for number in range(rounds or ROUNDS):
                 leader = managers.leader()
                 ours = [f"{managers.host(name)}:{managers.port}" for name in sorted(managers.names(), key=lambda name: name != leader)]
-                for name, value in turns(number, {"queue": (SQS, ours), "rabbitmq": (AMQP, rabbit.addresses)}).items():
+                for name, value in turns(number, {"queue": (SQS, ours), **theirs}).items():
                     found[name].append(value)
-            rabbit.check_replicas(f"cycle-{BATCHES[0]}-0")
+            if compared:
+                rabbit.check_replicas(f"cycle-{BATCHES[0]}-0")
     figures = {name: round(statistics.median(values)) for name, values in found.items()}
-    if 0 in figures.values():
-        raise common.Failed(f"no message came through: {figures}")
-    return figures | {f"queue_ratio_{batch}": round(figures[f"queue_{batch}_per_s"] / figures[f"rabbitmq_{batch}_per_s"], 2)
-                      for batch in BATCHES}
+    common.check_undisturbed(0 not in figures.values(), f"no message came through: {figures}")
+    return figures | {f"queue_ratio_{batch}": round(common.ratio(figures[f"queue_{batch}_per_s"], figures[f"rabbitmq_{batch}_per_s"]), 2)
+                      for batch in BATCHES if compared}
 
 
 def turns(number: int, systems: dict) -> dict[str, float]:

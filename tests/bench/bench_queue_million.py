@@ -13,11 +13,11 @@ import clusters
 import common
 import harness
 
-MESSAGES = 1_000_000
-ROUNDS = 5
+MESSAGES = common.size(1_000_000, 3000)
+ROUNDS = common.size(5, 1)
 BACKUPS = 3
-SECONDS = 2
-CLIENTS = 64
+SECONDS = common.size(2, 0.05)
+CLIENTS = common.size(64, 2)
 
 
 def run(rounds: int | None) -> dict[str, float]:
@@ -31,7 +31,7 @@ def run(rounds: int | None) -> dict[str, float]:
             pairs = [(measure(queued), measure(plain)) for _ in range(count)]
             with_queue, without = map(statistics.median, zip(*pairs))
             figures.update({f"million_{name}": round(with_queue), f"million_plain_{name}": round(without),
-                            f"million_{name}_ratio": round(with_queue / without, 2)})
+                            f"million_{name}_ratio": round(common.ratio(with_queue, without), 2)})
 
         compare("start_ms", rounds, start_ms)
         compare("backup_ms", min(rounds, BACKUPS), backup_ms)

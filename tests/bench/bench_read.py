@@ -10,13 +10,13 @@ import clusters
 import common
 import harness
 
-CLIENTS = 64
-SECONDS = 4
-ROUNDS = 5
+CLIENTS = common.size(64, 2)
+SECONDS = common.size(4, 0.05)
+ROUNDS = common.size(5, 1)
 KEY = "bench"
-TASKS = 1000
-WORKERS = 10
-SERVICES = 10
+TASKS = common.size(1000, 3)
+WORKERS = common.size(10, 3)
+SERVICES = common.size(10, 1)
 FLAGS = ("--worker-lost-ms", "3600000")  # They are not there.
 JOIN_S = 30
 
@@ -54,13 +54,13 @@ def run(rounds):
                    "read_stale_": ("http", leader, "stale-tasks", task), "read_stale_3_": ("http", all_three, "stale-tasks", task)}
         if clusters.has_etcd():
             etcd = stack.enter_context(clusters.etcd(path))
-            clusters.etcdctl(etcd(), "put", KEY, "x" * 256)
+            harness.wait_until("etcd has the key", lambda: clusters.etcdctl(etcd(), "put", KEY, "x" * 256), clusters.START_S)
             systems["etcd_read_"] = ("grpc", etcd, "get", KEY)
         found = {prefix: [] for prefix in [*systems, "read_half_"]}
         for _ in range(rounds or ROUNDS):
             for prefix, (protocol, where, *operation) in systems.items():
                 found[prefix].append(common.steady_load(protocol, where(), CLIENTS, SECONDS, *operation))
-        half = common.medians(found["read_"])["per_s"] // 2
+        half = common.size(common.medians(found["read_"])["per_s"] // 2, 100)
         for _ in range(rounds or ROUNDS):
             found["read_half_"].append(common.steady_load("http", leader(), f"{CLIENTS}@{half}", SECONDS, "describe-tasks", task))
     return {prefix + name: value for prefix, each in found.items() for name, value in common.medians(each).items()}

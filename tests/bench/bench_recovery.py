@@ -9,13 +9,14 @@ import time
 import common
 import harness
 
-ROUNDS = 7
-TASKS = 12
+ROUNDS = common.size(7, 1)
+TASKS = common.size(12, 2)
 EVERY_S = 0.02
 RECOVERY_MAX_S = 60
 
 
 def run(rounds):
+    common.detect_loss_of(common.WORKER)
     times = []
     with common.running_lab("recovery") as lab:
         lab.web(TASKS)
@@ -44,7 +45,7 @@ def one(lab, api):
     harness.wait_until("its tasks run elsewhere", lambda: all_run_without(api, lost), RECOVERY_MAX_S, every=EVERY_S)
     took = (time.monotonic() - began) * 1000
     lab.cais("start", name)
-    harness.wait_until("all workers are back", lambda: all_connected(lab, api), 30)
+    harness.wait_until("all workers are back", lambda: all_connected(api), 30)
     return took
 
 
@@ -56,7 +57,8 @@ def all_run_without(api, worker):
     return all(task["lastStatus"] == "RUNNING" and task["containerInstanceArn"] != worker for task in tasks)
 
 
-def all_connected(lab, api):
+def all_connected(api):
+    """A lost worker stays listed. The lab's Fargate workers are never listed, and run none of these tasks."""
     arns = api.ask("ListContainerInstances")["containerInstanceArns"]
     workers = api.ask("DescribeContainerInstances", containerInstances=arns)["containerInstances"]
-    return sum(worker["agentConnected"] for worker in workers) == len(lab.workers())
+    return all(worker["agentConnected"] for worker in workers)

@@ -19,6 +19,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "tests/bench/size.h"
 
 enum { CONNECTIONS = 64, PACED_PER_S = 10000, BULK_BYTES = 256 << 10, USAGE = 2 };
 
@@ -110,13 +111,13 @@ static _Noreturn void serve(void)
 struct client {
     int epoll;
     int fds[CONNECTIONS];
-    int64_t seconds;
+    int64_t ms;
     int64_t began_ns;
 };
 
 static bool goes_on(const struct client *client)
 {
-    return now_ns() < client->began_ns + client->seconds * NS_PER_S;
+    return now_ns() < client->began_ns + client->ms * (NS_PER_S / 1000);
 }
 
 static void say(int fd)
@@ -168,7 +169,7 @@ static int compare(const void *a, const void *b)
 
 static void paced(const struct client *client)
 {
-    size_t total = (size_t)client->seconds * PACED_PER_S, sent = 0, heard = 0;
+    size_t total = (size_t)client->ms * PACED_PER_S / 1000, sent = 0, heard = 0;
     int64_t *took_ns = mem_new_array(int64_t, total);
     struct epoll_event events[CONNECTIONS];
 
@@ -199,10 +200,10 @@ int main(int argc, char **argv)
 
     if (argc == 2 && strcmp(argv[1], "serve") == 0)
         serve();
-    if (argc != 5)
+    client.ms = argc == 5 ? bench_parse_ms(argv[4], 600) : 0;
+    if (client.ms == 0)
         return USAGE;
     to = address_of(argv[2], argv[3]);
-    client.seconds = strtol(argv[4], NULL, 10);
     client.began_ns = now_ns();
     for (size_t i = 0; i < CONNECTIONS; i++) {
         client.fds[i] = watch(client.epoll, socket(AF_INET, SOCK_STREAM, 0));

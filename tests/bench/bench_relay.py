@@ -9,8 +9,8 @@ import pathlib
 import common
 import harness
 
-ROUNDS = 5
-SECONDS = 2
+ROUNDS = common.size(5, 1)
+SECONDS = common.size(2, 0.02)
 DELAY_US = 2000
 
 
@@ -44,7 +44,7 @@ class Pair:
     def rates(self, mode, name, unit):
         before = self.cpu_s()
         count = self.client(mode)["count"] / unit
-        return {f"{name}_per_s": count / SECONDS, f"{name}_per_core_s": count / (self.cpu_s() - before)}
+        return {f"{name}_per_s": count / SECONDS, f"{name}_per_core_s": common.ratio(count, self.cpu_s() - before)}
 
 
 def lateness(pair, name):

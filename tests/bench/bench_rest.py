@@ -11,9 +11,9 @@ import clusters
 import common
 import harness
 
-WRITERS = 256
-SECONDS = 4
-ROUNDS = 5
+WRITERS = common.size(256, 2)
+SECONDS = common.size(4, 0.05)
+ROUNDS = common.size(5, 1)
 
 
 def run(rounds):
@@ -31,7 +31,7 @@ def run(rounds):
                     found.setdefault((what, name), []).append(figures["per_s"])
     figures = {f"rest_{what}_{name}_per_s": round(statistics.median(each)) for (what, name), each in found.items()}
     for what in ("read", "commit"):
-        ratios = [one / other for one, other in zip(found[what, "enciphered"], found[what, "plain"])]
+        ratios = [common.ratio(one, other) for one, other in zip(found[what, "enciphered"], found[what, "plain"])]
         figures[f"rest_{what}_ratio"] = round(statistics.median(ratios), 2)
     return figures
 

@@ -21,21 +21,23 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "scheduler/placement/place.h"
+#include "tests/bench/size.h"
 
 enum {
     CLUSTER = 1,
     ZONES = 3,
     RACKS = 10,
     TYPES = 4,
-    WORKERS = 5000,
-    GROUP = 10000,
     GROUPS = 10,
-    SINGLES = 30000,
     TRIES = 5,
     TASK_CPU = 64,
     TASK_MEMORY = 32,
     ROOM = 128, /* Tasks that fit a worker. */
 };
+
+#define WORKERS bench_size(5000, 120)
+#define GROUP   bench_size(10000, 240)
+#define SINGLES bench_size(30000, 30)
 
 struct world {
     struct view *view;
@@ -229,7 +231,7 @@ static void constrained(struct world *world)
 
 static void single(struct world *world)
 {
-    for (uint64_t i = 0; i < SINGLES; i++) {
+    for (uint64_t i = 0, count = SINGLES; i < count; i++) {
         scope(place_result_fini) struct place_result result = {0};
         struct place_request request = group_request(0, 1);
         char text[96], group[32];
@@ -288,7 +290,7 @@ int main(void)
     measure("spread", spread);
     measure("constrained", constrained);
     measure("single", single);
-    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
+    for (size_t i = 0; i < bench_size(sizeof sizes / sizeof *sizes, 1); i++)
         grow(sizes[i]);
     return 0;
 }

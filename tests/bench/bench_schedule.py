@@ -3,7 +3,7 @@ import statistics
 
 import common
 
-ROUNDS = 5
+ROUNDS = common.size(5, 1)
 TRACE = common.ROOT / "tests" / "bench" / "data" / "openb.txt"
 
 

@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import datetime
 import json
-import pathlib
 import statistics
 import time
 from typing import Any
@@ -11,10 +10,10 @@ from typing import Any
 import common
 import harness
 
-COUNT = 10000
-CLIENTS = 8
-ROUNDS = 15
-WINDOW_S = 10
+COUNT = common.size(10000, 4)
+CLIENTS = common.size(8, 2)
+ROUNDS = common.size(15, 1)
+WINDOW_S = common.size(10, 0.05)
 ROLE = "arn:aws:iam::000000000000:role/runner"
 TARGET = {"Arn": "arn:aws:ecs:us-east-1:000000000000:cluster/default", "RoleArn": ROLE, "EcsParameters": {"TaskDefinitionArn": "job"}}
 
@@ -29,8 +28,7 @@ def run(rounds: int | None) -> dict[str, float]:
         late_ms = lateness_ms(lab, leader["api"], rounds or ROUNDS)
         harness.wait_until("the tasks have ended", lambda: not lab.client().list_tasks()["taskArns"], 30)
         with_all = idle_percent(leader["pid"])
-        if lab.leader() != leader["name"]:
-            raise common.Failed("the leader has changed")
+        common.check_undisturbed(lab.leader() == leader["name"], "the leader has changed")
     return {"schedules_count": COUNT, "schedules_none_cpu_pct": without, "schedules_idle_cpu_pct": with_all,
             "schedules_placed_p50_ms": round(statistics.median(late_ms)), "schedules_placed_max_ms": round(max(late_ms))}
 
@@ -72,20 +70,19 @@ def fill(address: str, numbers: range) -> None:
 
 def idle_percent(pid: int) -> float:
     """Of one core, by all threads of the process."""
-    def used_ns() -> int:
-        return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
-    began, before = time.monotonic_ns(), used_ns()
+    began, before = time.monotonic_ns(), common.processor_ns(pid)
     time.sleep(WINDOW_S)
-    return round(100 * (used_ns() - before) / (time.monotonic_ns() - began), 2)
+    return round(100 * (common.processor_ns(pid) - before) / (time.monotonic_ns() - began), 2)
 
 
 def lateness_ms(lab: harness.Lab, address: str, rounds: int) -> list[float]:
     """A task's createdAt is when the leader has placed it."""
-    ecs, seconds = lab.client(), range(int(time.time()) + 3, int(time.time()) + 3 + rounds)
+    ecs, first = lab.client(), int(time.time()) + common.size(3, 1)
+    seconds = range(first, first + rounds)
     with contextlib.closing(common.Api(address)) as api:
         for second in seconds:
             schedule(api, str(second), f"at({datetime.datetime.fromtimestamp(second, datetime.timezone.utc):%Y-%m-%dT%H:%M:%S})")
-    time.sleep(seconds[-1] + 1 - time.time())
+    time.sleep(max(0, seconds[-1] + common.size(1, 0) - time.time()))
 
     def task_of(second: int) -> list[str]:
         return [arn for status in ("RUNNING", "STOPPED") for arn in ecs.list_tasks(startedBy=f"chronos-schedule/{second}", desiredStatus=status)["taskArns"]]

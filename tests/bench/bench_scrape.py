@@ -10,9 +10,9 @@ import clusters
 import common
 import harness
 
-SERVICES = 10000
+SERVICES = common.size(10000, 2)
 SERVICES_A_CLUSTER = 1000
-SCRAPES = 5
+SCRAPES = common.size(5, 1)
 
 
 def fill(api, count):
@@ -38,8 +38,8 @@ def counted(api, address, number):
 
     def shown():
         page, took_ms = scrape(address)
-        return f'"new-{number}"'.encode() in page and took_ms
-    return harness.wait_until("the page has the new service", shown, 30, every=0.5)
+        return f'"new-{number}"'.encode() in page and [took_ms]
+    return harness.wait_until("the page has the new service", shown, 30, every=0.5)[0]
 
 
 def run(rounds):

@@ -2,20 +2,16 @@
 
 A lab with containers, and a task on each worker. A worker has the map when it has written DIR/network-map, and the rule is in force when it
 has written DIR/filter/applied."""
-import os
 import statistics
-import sys
 import time
 
 import common
+import container_images
 import harness
 
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
-import container_images
-
-ROUNDS = 9
-WORKERS = 100
-STEP = 10  # Tasks that start together. For a start nft reads all tables of the machine.
+ROUNDS = common.size(9, 1)
+WORKERS = common.size(100, 2)
+STEP = common.size(10, 2)  # Tasks that start together. For a start nft reads all tables of the machine.
 BOUND_S = 60
 
 
@@ -28,8 +24,7 @@ def last_written(folders, file, after):
 
 
 def run(rounds):
-    if os.geteuid() != 0:
-        raise common.Failed("containers need root")
+    common.need_containers()
     with common.running_lab("spread", "--workers", str(WORKERS), "--runtime", "runc") as lab:
         ecs, ec2 = lab.client(), lab.client(service="ec2")
         servers, clients = (ec2.create_security_group(GroupName=name, Description=name)["GroupId"] for name in ("servers", "clients"))

@@ -9,12 +9,12 @@ import time
 import common
 import harness
 
-ROUNDS = 5
-TASKS = 500
-KEPT = 200
-ENDED = 20
-SINGLES = 100
-REST_S = 4  # A supervisor gives memory back two seconds after something has happened.
+ROUNDS = common.size(5, 1)
+TASKS = common.size(500, 2)
+KEPT = common.size(200, 2)
+ENDED = common.size(20, 1)
+SINGLES = common.size(100, 2)
+REST_S = common.size(4, 0)  # A supervisor gives memory back two seconds after something has happened.
 SLEEP = {"family": "sleep", "containerDefinitions": [
     {"name": "main", "image": "busybox", "memory": 4, "stopTimeout": 1, "command": ["/bin/sleep", "1000"]}]}
 
@@ -42,7 +42,7 @@ def start_many(lab, ecs, name, count):
     tasks = start_service(lab, ecs, name, count)
     took = max(task.raw["startedAt"] for task in tasks) - min(task.raw["createdAt"] for task in tasks)
     take_away(ecs, name, tasks)
-    return count / took.total_seconds()
+    return common.ratio(count, took.total_seconds())
 
 
 def take_away(ecs, name, tasks):
@@ -95,7 +95,7 @@ def agent_back(lab, ecs, tasks):
     lab.cais("kill", "w1")
     for task in tasks[:ENDED]:
         os.kill(int(task.runtime_id), signal.SIGKILL)
-    time.sleep(1)
+    time.sleep(common.size(1, 0))
     began = time.monotonic()
     lab.cais("start", "w1")
     harness.wait_until("every exit is told", lambda: {

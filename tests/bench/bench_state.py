@@ -16,10 +16,10 @@ import clusters
 import common
 import harness
 
-ROUNDS = 5
-TASKS = 1_000_000
-WORKERS = 5_000
-SERVICES = 1_000
+ROUNDS = common.size(5, 1)
+TASKS = common.size(1_000_000, 6)
+WORKERS = common.size(5_000, 3)
+SERVICES = common.size(1_000, 1)
 START_S = 60
 JOIN_S = 300
 FLAGS = ("--worker-lost-ms", "3600000")
@@ -67,8 +67,8 @@ def joining(managers, megabytes):
             managers.join(name, "m1")
             harness.wait_until(f"{name} votes", lambda name=name: managers.role(name) == "voter", JOIN_S, every=0.05)
             figures[f"join_{name}_s"] = round(time.monotonic() - began, 2)
-    figures["join_mb_per_s"] = round(megabytes / max(figures.values()))
-    return figures | {"join_writes": len(writes.took_ms), "join_write_max_ms": round(max(writes.took_ms)),
+    figures["join_mb_per_s"] = round(common.ratio(megabytes, max(figures.values())))
+    return figures | {"join_writes": len(writes.took_ms), "join_write_max_ms": round(max(writes.took_ms, default=0)),
                       "join_writes_failed": writes.failed, "join_rss_mb": managers.memory_mb("m3")["VmRSS"]}
 
 

@@ -14,7 +14,7 @@ import harness
 HEARTBEAT_MS = 50
 ETCD_ELECTION_MS = 500
 START_S = 20
-END_S = 5
+END_S = 30
 
 
 @contextlib.contextmanager
@@ -58,12 +58,13 @@ def managers(path):
 
 def processor_us(address):
     """What the manager at this address of managers() has used since it began."""
-    host = address.partition(":")[0].encode()
+    host, _, port = address.encode().partition(b":")
+    network = os.readlink("/proc/self/ns/net")  # A run in another network namespace has the same addresses.
     for each in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
         with contextlib.suppress(OSError):  # It has ended.
             words = each.read_bytes().split(b"\0")
-            if b"manager" in words and host in words:
-                return sum(int(one.read_text().split()[0]) for one in each.parent.glob("task/*/schedstat")) / 1000
+            if b"manager" in words and host in words and port in words and os.readlink(each.parent / "ns" / "net") == network:
+                return common.processor_ns(each.parent.name) / 1000
     raise common.Failed(f"no manager at {address}")
 
 
@@ -122,7 +123,7 @@ class Managers:
     def kill(self, name, how=signal.SIGKILL):
         process = self.running.pop(name)
         process.send_signal(how)
-        process.wait(START_S)
+        process.wait(END_S)
 
     def api(self, name):
         return common.Api(f"{self.host(name)}:{self.port}")
@@ -160,7 +161,10 @@ class Managers:
 
 
 def has_etcd():
-    return bool(shutil.which("etcd") and shutil.which("etcdctl"))
+    if shutil.which("etcd") and shutil.which("etcdctl"):
+        return True
+    common.leave_out("not compared with etcd, which is not installed (deploy/install-deps --bench)")
+    return False
 
 
 @contextlib.contextmanager

@@ -11,9 +11,17 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASE = ROOT / "build" / "release"
+# tests/bench/run sets these three variables from its options before it imports this module. cais refuses unknown CAIS_* names.
+SMALLEST = bool(os.environ.get("BENCH_SMALLEST"))
+RELEASE = pathlib.Path(os.environ.get("BENCH_BUILD") or ROOT / "build" / "release").resolve()
+SCRATCH = pathlib.Path(os.environ.get("BENCH_SCRATCH") or ROOT / "build" / "bench").resolve()  # On a disk, not on a tmpfs.
+LEADER, WORKER = "CAIS_ELECTION_TIMEOUT_MS", "CAIS_WORKER_LOST_MS"
 os.environ["CAIS"] = str(RELEASE / "cais")  # What the harness runs.
+if SMALLEST:  # The machine may be busy: a stall must not start an election, lose a worker or end a wait.
+    os.environ.update({LEADER: "10000", WORKER: "60000"})
+    os.environ.setdefault("CAIS_PATIENCE", "3")
 sys.path.insert(0, str(ROOT / "tests" / "e2e"))
+import container_images  # noqa: E402
 import harness  # noqa: E402
 
 LOAD = RELEASE / "tests" / "bench_load"
@@ -27,31 +35,81 @@ TLS = RELEASE / "tests" / "bench_tls"
 NETWORK = RELEASE / "tests" / "bench_network"
 RELAY = RELEASE / "tests" / "bench_relay"
 HOLLOW = RELEASE / "tests" / "bench_hollow"
-SCRATCH = ROOT / "build" / "bench"  # On the disk of the sources, not on a tmpfs.
 LOAD_SLACK_S = 30
 keep = False
 observed = None  # Whether this turn of observed.py is one with metrics; None: there are no turns.
-ALARMS = 100
+left_out = []  # Parts of a benchmark that could not run here.
 
 
 class Failed(Exception):
     """A bench that cannot tell a true figure tells none."""
 
 
-def build():
-    """The release build of what is measured, brought up to date."""
+class Unavailable(Exception):
+    """This machine lacks something that the benchmark needs."""
+
+
+def size(full, smallest):
+    """`full` when measuring; `smallest` when the run only shows that the benchmark works. size.h has the same for C."""
+    return smallest if SMALLEST else full
+
+
+def check_undisturbed(condition, problem):
+    """Fail a measurement that was disturbed. A busy machine can cause that, so the smallest size does not check."""
+    if not condition and not SMALLEST:
+        raise Failed(problem)
+
+
+def ratio(part, whole):
+    """At the smallest size, a time or a rate can be rounded to zero."""
+    return 0.0 if SMALLEST and not whole else part / whole
+
+
+def detect_loss_of(*roles):
+    """Shorten the smallest size's timeout for a silent LEADER or WORKER, in a benchmark that waits for that timeout."""
+    if SMALLEST:
+        os.environ.update({role: {LEADER: "1000", WORKER: "3000"}[role] for role in roles})
+
+
+def progress(text):
+    """Show an intermediate figure."""
+    if not SMALLEST:
+        print(text, file=sys.stderr, flush=True)
+
+
+def leave_out(reason):
+    left_out.append(reason)
+    progress(reason)
+
+
+def need(*programs, root=False):
+    """Raise Unavailable unless these programs are installed."""
+    if root and os.geteuid() != 0:
+        raise Unavailable("it needs root")
+    for program in programs:
+        if not shutil.which(program):
+            raise Unavailable(f"{program} is not installed (deploy/install-deps --bench)")
+
+
+def need_containers():
+    need(root=True)
+    if reason := harness.no_containers() or container_images.missing():
+        raise Unavailable(reason)
+
+
+def build(targets):
+    """Bring the release build up to date, unless the user has named a build."""
+    if os.environ.get("BENCH_BUILD"):
+        return
     if not (RELEASE / "build.ninja").exists():
         run(["cmake", "--preset", "release"], timeout=120)
-    run(["cmake", "--build", RELEASE, "-j", os.cpu_count(), "--target", "cais", "bench_load", "bench_schedule",
-         "bench_openb", "bench_fill", "bench_metrics", "bench_logs", "bench_raw", "bench_tls", "bench_network", "bench_hollow", "bench_packets",
-         "bench_relay", "filter_worker"],
-        timeout=1800)
+    run(["cmake", "--build", RELEASE, "-j", os.cpu_count(), "--target", *targets], timeout=1800)
 
 
 def run(words, timeout, cwd=ROOT, **variables):
     """A program to its end: what it printed."""
     done = subprocess.run([str(w) for w in words], cwd=cwd, env={**os.environ, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=timeout)
+                          stderr=subprocess.PIPE, text=True, timeout=timeout * harness.PATIENCE)
     if done.returncode != 0:
         raise Failed(f"{' '.join(map(str, words))}: exit status {done.returncode}\n{done.stdout[-4000:]}{done.stderr}")
     return done.stdout
@@ -61,7 +119,7 @@ def run(words, timeout, cwd=ROOT, **variables):
 def processors_busy():
     """Two loops for each processor, in sessions of their own as tasks are."""
     loops = [subprocess.Popen(["sh", "-c", "while [ -d /proc/$PPID ]; do :; done"], start_new_session=True)
-             for _ in range(2 * os.cpu_count())]
+             for _ in range(size(2 * os.cpu_count(), 1))]
     try:
         yield
     finally:
@@ -74,6 +132,15 @@ def processor_ticks():
     """All of them so far, and those that a hypervisor gave to others."""
     ticks = [int(word) for word in pathlib.Path("/proc/stat").read_text().split()[1:9]]
     return sum(ticks), ticks[7]
+
+
+def processor_ns(pid):
+    """What the live threads of a process have used."""
+    used = 0
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(OSError):  # It has ended.
+            used += int(pathlib.Path(f"/proc/{pid}/task/{thread}/schedstat").read_text().split()[0])
+    return used
 
 
 @contextlib.contextmanager
@@ -125,7 +192,7 @@ def observe(address):
     ecs, cloudwatch = client(address, "ecs"), client(address, "cloudwatch")
     ecs.create_cluster()
     ecs.update_cluster_settings(cluster="default", settings=[{"name": "containerInsights", "value": "enabled"}])
-    for number in range(ALARMS):
+    for number in range(size(100, 2)):
         cloudwatch.put_metric_alarm(
             AlarmName=f"s{number}", Namespace="AWS/ECS", MetricName="CPUUtilization", Statistic="Average", Period=10, EvaluationPeriods=3,
             Dimensions=[{"Name": "ClusterName", "Value": "default"}, {"Name": "ServiceName", "Value": f"s{number}"}], Threshold=80,
@@ -140,7 +207,7 @@ def ready_index(api):
 class Api:
     """One keep-alive connection to the ECS API, made when needed."""
 
-    def __init__(self, address, timeout=5):
+    def __init__(self, address, timeout=5 * harness.PATIENCE):
         self.host, port = address.rsplit(":", 1)
         self.port = int(port)
         self.timeout = timeout
@@ -189,8 +256,9 @@ def load(protocol, servers, clients, seconds, operation, *what, key=""):
 def steady_load(*words, **more):
     """The same, where nothing fails on purpose: a failure is no figure."""
     figures = load(*words, **more)
-    if figures["errors"] > 0 or figures["acknowledged"] == 0:
-        raise Failed(f"{words}: {figures['errors']:.0f} calls failed, {figures['acknowledged']:.0f} did not")
+    if figures["acknowledged"] == 0:
+        raise Failed(f"{words}: no call was acknowledged, {figures['errors']:.0f} failed")
+    check_undisturbed(figures["errors"] == 0, f"{words}: {figures['errors']:.0f} calls failed, {figures['acknowledged']:.0f} did not")
     return figures
 
 

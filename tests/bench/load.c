@@ -11,7 +11,8 @@
  * call that fails is followed by another on a new connection; what failed first is told on standard
  * error. Prints lines of `name: value`; latencies are those of acknowledged calls, from the moment
  * the request is handed to the connection. A call that has been out for longer than STUCK_MS when
- * time is up counts as an error.
+ * time is up counts as an error. At the smallest size, counting goes on until a call has been
+ * acknowledged, for at most FIRST_ANSWER_MS.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -26,6 +27,7 @@
 #include "proto/base/must.h"
 #include "server/net/address.h"
 #include "tests/bench/load.h"
+#include "tests/bench/size.h"
 
 enum {
     SECONDS_MAX = 600,
@@ -34,6 +36,7 @@ enum {
     WARM_UP_SHARE = 5,
     PAUSE_MS = 10, /* After a failure, so that a server that refuses is not besieged. */
     STUCK_MS = 5000,
+    FIRST_ANSWER_MS = 60000,
     USAGE = 2,
 };
 
@@ -53,7 +56,7 @@ struct load {
     size_t target_count;
     struct client *clients;
     size_t client_count;
-    uint64_t seconds;
+    uint64_t ms;
     char prefix[LOAD_PREFIX_CHARS + 1];
     uint64_t next_call;
 
@@ -212,6 +215,11 @@ static void finish(uv_timer_t *timer)
     struct load *load = timer->data;
     uint64_t now_ns = uv_hrtime();
 
+    if (bench_is_smallest() && load->latency_count == 0 &&
+        now_ns - load->counting_ns < FIRST_ANSWER_MS * 1000000ull) {
+        uv_timer_start(timer, finish, load->ms, 0);
+        return;
+    }
     for (size_t i = 0; i < load->client_count; i++) {
         struct client *client = &load->clients[i];
 
@@ -231,7 +239,7 @@ static void start_counting(uv_timer_t *timer)
     struct load *load = timer->data;
 
     load->counting_ns = uv_hrtime();
-    uv_timer_start(timer, finish, load->seconds * 1000, 0);
+    uv_timer_start(timer, finish, load->ms, 0);
 }
 
 static void run(struct load *load)
@@ -253,7 +261,7 @@ static void run(struct load *load)
         uv_timer_start(&load->ticks, tick, TICK_MS, TICK_MS);
     must_succeed(uv_timer_init(&load->loop, &load->timer));
     load->timer.data = load;
-    uv_timer_start(&load->timer, start_counting, load->seconds * 1000 / WARM_UP_SHARE, 0);
+    uv_timer_start(&load->timer, start_counting, load->ms / WARM_UP_SHARE, 0);
     uv_run(&load->loop, UV_RUN_DEFAULT);
     must_succeed(uv_loop_close(&load->loop));
     free(load->clients);
@@ -279,7 +287,7 @@ static uint64_t number_within(const char *text, uint64_t max)
     unsigned long value = strtoul(text, &end, 10);
 
     if (*text < '0' || *text > '9' || *end || value < 1 || value > max)
-        usage("CLIENTS is 1 to 1024, RATE 1 to 1000000 calls a second, SECONDS 1 to 600");
+        usage("CLIENTS must be 1 to 1024, and RATE 1 to 1000000 calls a second");
     return value;
 }
 
@@ -342,7 +350,9 @@ int main(int argc, char **argv)
         usage("five or six arguments");
     load.protocol = protocol_named(argv[1]);
     take_clients(&load, argv[3]);
-    load.seconds = number_within(argv[4], SECONDS_MAX);
+    load.ms = bench_parse_ms(argv[4], SECONDS_MAX);
+    if (load.ms == 0)
+        usage("SECONDS must be 0.01 to 600");
     target.operation = operation_of(load.protocol, argv[5]);
     target.argument = argv[6];
     if (strstr(target.operation, "-tasks") && !target.argument)

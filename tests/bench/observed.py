@@ -9,10 +9,11 @@ import statistics
 import unittest.mock
 from collections.abc import Callable
 
+import bench_commit
 import bench_measuring
 import common
 
-ROUNDS = 3
+ROUNDS = common.size(3, 1)
 
 
 class Sink(http.server.BaseHTTPRequestHandler):
@@ -40,3 +41,8 @@ def by_turns(bench: Callable[[int], dict[str, float]], rounds: int | None) -> di
         off, on = (statistics.median(each[name] for each in found[turn]) for turn in (False, True))
         figures |= {f"{name}_off": off, f"{name}_on": on} | ({f"{name}_percent": round(100 * on / off, 1)} if off else {})
     return figures
+
+
+def run(rounds: int | None) -> dict[str, float]:
+    """The part of `commit --observed` that goes through a lab."""
+    return by_turns(bench_commit.in_a_lab, rounds)

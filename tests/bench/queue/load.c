@@ -23,6 +23,7 @@
 #include "proto/base/must.h"
 #include "server/net/address.h"
 #include "tests/bench/queue/broker.h"
+#include "tests/bench/size.h"
 
 enum {
     CLIENTS_MAX = 1024,
@@ -91,7 +92,9 @@ static void run_cycles(struct load *load, size_t count)
     uv_sleep(load->ms / WARM_UP_SHARE);
     before = load->deleted;
     began_ns = uv_hrtime();
-    uv_sleep(load->ms);
+    do
+        uv_sleep(load->ms);
+    while (bench_is_smallest() && load->deleted == before);
     printf("per_s: %.1f\n",
            (double)(load->deleted - before) * 1e9 / (double)(uv_hrtime() - began_ns));
 }
@@ -170,7 +173,7 @@ static unsigned number_within(const char *text, unsigned max)
     unsigned long value = strtoul(text, &end, 10);
 
     if (*end || value < 1 || value > max)
-        usage("SECONDS is 1 to 600, CLIENTS 1 to 1024, BATCH 1 to 10");
+        usage("CLIENTS must be 1 to 1024, and BATCH 1 to 10");
     return (unsigned)value;
 }
 
@@ -192,7 +195,9 @@ int main(int argc, char **argv)
         usage("these arguments are of neither kind");
     take_address(argv[2], &load.server);
     load.queue = argv[3];
-    load.ms = number_within(argv[4], SECONDS_MAX) * 1000;
+    load.ms = bench_parse_ms(argv[4], SECONDS_MAX);
+    if (load.ms == 0)
+        usage("SECONDS must be 0.01 to 600");
     memset(load.body, 'x', BROKER_MESSAGE_BYTES);
     if (cycles) {
         load.batch = number_within(argv[6], BROKER_BATCH_MAX);
