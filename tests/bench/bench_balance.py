@@ -137,7 +137,7 @@ class Balancer:
 
     def wait_answering(self, bound=20):
         for node in self.nodes:
-            harness.wait_until(f"{node} answers", lambda node=node: harness.fetch((node, PORT)) is not None, bound, every=0.002)
+            harness.wait_until(f"{node} answers", lambda node=node: harness.fetch((node, PORT), PATIENCE_S) is not None, bound, every=0.002)
 
 
 def throughput(lab, balancer, rounds):
@@ -182,11 +182,11 @@ def first_request(lab, balancer, rounds):
     from_running = []
     for _ in range(rounds or TASK_ROUNDS):
         ecs.update_service(service="web", desiredCount=1)
-        harness.wait_until("the task answers", lambda: harness.fetch((balancer.nodes[0], PORT)), 20, every=0.002)
+        harness.wait_until("the task answers", lambda: harness.fetch((balancer.nodes[0], PORT), PATIENCE_S), 20, every=0.002)
         answered = time.time()
         from_running.append((answered - lab.tasks()[0].started.timestamp()) * 1000)
         ecs.update_service(service="web", desiredCount=0)
-        harness.wait_until("it has gone", lambda: not lab.tasks() and harness.fetch((balancer.nodes[0], PORT)) is None, 30)
+        harness.wait_until("it has gone", lambda: not lab.tasks() and harness.fetch((balancer.nodes[0], PORT), PATIENCE_S) is None, 30)
     by_hand, registered = balancer.group("hand"), []
     balancer.forward_now(lab, by_hand)
     for number in range(1, (rounds or TASK_ROUNDS) + 1):
@@ -195,7 +195,7 @@ def first_request(lab, balancer, rounds):
         balancer.wait_answering()
         registered.append((time.monotonic() - begun) * 1000)
         balancer.deregister(by_hand, [f"127.21.0.{number}"])
-        harness.wait_until("it has gone", lambda: harness.fetch((balancer.nodes[0], PORT)) is None, 20)
+        harness.wait_until("it has gone", lambda: harness.fetch((balancer.nodes[0], PORT), PATIENCE_S) is None, 20)
     return {"balance_task_to_request_ms": round(sorted(from_running)[len(from_running) // 2]),
             "balance_task_to_request_most_ms": round(max(from_running)),
             "balance_register_ms": round(sorted(registered)[len(registered) // 2])}
@@ -283,7 +283,7 @@ def node_death(lab, balancer):
 
     def answering(api, count):
         hosts = harness.resolve(name, api)
-        return len(hosts) == count and all(harness.fetch((host, PORT)) for host in hosts)
+        return len(hosts) == count and all(harness.fetch((host, PORT), PATIENCE_S) for host in hosts)
 
     for zone in LOST_ZONES:
         api = next(manager["api"] for manager in lab.managers().values() if manager["zone"] != zone)
