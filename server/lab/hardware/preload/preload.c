@@ -35,8 +35,8 @@ void *preload_next(const char *name)
     int before = errno;
     void *next = dlsym(RTLD_NEXT, name);
 
-    if (dlvsym && strcmp(name, "pthread_cond_timedwait") == 0 &&
-        next == dlvsym(RTLD_NEXT, name, "GLIBC_2.2.5"))
+    /* No strcmp(): AddressSanitizer calls mkdir() for its log_path before its strcmp() works. */
+    if (next && dlvsym && next == dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.2.5"))
         next = dlvsym(RTLD_NEXT, name, "GLIBC_2.3.2");
     errno = before;
     return next ? next : (void *)absent;
