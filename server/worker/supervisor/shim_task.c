@@ -261,6 +261,8 @@ void shim_task_prepared(struct shim_task *task)
     if (task->spec->proxy_log && !task->stopping)
         start_proxy(task, prepared->network);
     for (size_t i = 0; i < prepared->n_containers && i < task->count; i++) {
+        if (task->spec->containers[i]->image) /* The trial of the OCI runtime brings one. */
+            oci__image__free_unpacked(task->spec->containers[i]->image, NULL);
         task->spec->containers[i]->image = steal(prepared->containers[i]->image);
         task->spec->containers[i]->users = steal(prepared->containers[i]->users);
         task->spec->containers[i]->file_systems = steal(prepared->containers[i]->file_systems);
