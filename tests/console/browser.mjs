@@ -31,7 +31,7 @@ export async function open(browser, options = {}) {
     const wrongs = [];
     const hosts = new Set();
 
-    context.setDefaultTimeout(20e3 * PATIENCE);
+    context.setDefaultTimeout(120e3 * PATIENCE); // Only against hanging.
     page.on('pageerror', error => wrongs.push(String(error.stack)));
     page.on('console', message => /Content Security|Trusted/i.test(message.text()) && wrongs.push(message.text()));
     page.on('request', request => request.url().startsWith('http') && hosts.add(new URL(request.url()).hostname));

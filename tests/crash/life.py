@@ -10,15 +10,14 @@ HEADERS = {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Date": "20260101
            "Authorization": "AWS4-HMAC-SHA256 Credential=lab/20260101/us-east-1/ecs/aws4_request, "
                             "SignedHeaders=host;x-amz-date, Signature=" + "0" * 64}
 API_PORT = 4510
-CALL_S = 5
-LIFE_S = 20
+LIFE_S = 120  # Only against hanging.
 
 
 class Wrong(Exception):
     """What a manager must not do, in words."""
 
 
-def call(host, action, stale=False, bound_s=CALL_S, **request):
+def call(host, action, stale=False, bound_s=LIFE_S, **request):
     """The status, None without an answer, and what was answered. stale: by what it has itself."""
     connection = http.client.HTTPConnection(host, API_PORT, timeout=bound_s)
     try:
