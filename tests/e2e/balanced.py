@@ -30,7 +30,7 @@ def complete(lab, count):
         service = lab.service("hello")
         return len(service["deployments"]) == 1 and service["runningCount"] == service["desiredCount"] == count and \
             service["deployments"][0]["rolloutState"] == "COMPLETED" and {t.id for t in lab.tasks(service="hello")}
-    return wait_until(f"{count} tasks are steady", steady, 90)
+    return wait_until(f"{count} tasks are steady", steady)
 
 
 def nodes(lab):
@@ -42,7 +42,7 @@ def nodes(lab):
 def deploy(lab):
     before = {task.id for task in lab.tasks(service="hello")}
     lab.client().update_service(service="hello", forceNewDeployment=True)
-    wait_until("all are new", lambda: not complete(lab, len(before)) & before, 90)
+    wait_until("all are new", lambda: not complete(lab, len(before)) & before)
 
 
 def scale(lab, most=9):
@@ -54,13 +54,13 @@ def scale(lab, most=9):
 def stop_task(lab):
     task = lab.tasks(service="hello")[0]
     lab.client().stop_task(task=task.arn)
-    wait_until("another runs", lambda: task.id not in complete(lab, 3), 60)
+    wait_until("another runs", lambda: task.id not in complete(lab, 3))
 
 
 def drain_worker(lab):
     ecs, task = lab.client(), lab.tasks(service="hello")[0]
     ecs.update_container_instances_state(containerInstances=[task.worker], status="DRAINING")
-    wait_until("its task has moved", lambda: task.worker not in {t.worker for t in lab.tasks(service="hello")}, 60)
+    wait_until("its task has moved", lambda: task.worker not in {t.worker for t in lab.tasks(service="hello")})
     complete(lab, 3)
     ecs.update_container_instances_state(containerInstances=[task.worker], status="ACTIVE")
 
@@ -69,7 +69,7 @@ def evacuate_zone(lab):
     assert lab.verb("zone", "evacuate", "us-east-1b", "--dir", lab.directory).returncode == 0
     assert lab.zones(lab.tasks(service="hello"))[1] == 0
     assert lab.verb("zone", "return", "us-east-1b", "--dir", lab.directory).returncode == 0
-    wait_until("it is even again", lambda: lab.zones(lab.tasks(service="hello")) == (1, 1, 1), 60)
+    wait_until("it is even again", lambda: lab.zones(lab.tasks(service="hello")) == (1, 1, 1))
 
 
 def kill_leader(lab):
@@ -93,7 +93,7 @@ def fail_zone(lab, zone, traffic):
     traffic.wait_for(100)
     lab.cais("fail-zone", zone)
     cut = traffic.now()
-    wait_until("the dead node is out of DNS", lambda: len(nodes(lab)) == 2, 10)
+    wait_until("the dead node is out of DNS", lambda: len(nodes(lab)) == 2)
     complete(lab, 3)
     traffic.wait_for(100)
     return [failure for failure in traffic.failures if failure.begun > cut]

@@ -4,6 +4,8 @@ import os
 import pathlib
 import re
 import shutil
+import signal
+import tempfile
 
 import pytest
 
@@ -13,11 +15,83 @@ KEPT = pathlib.Path(os.environ.get("CAIS_LOGS", harness.ROOT / "build" / "test-l
 KEPT_BYTES_MAX = 4 << 20
 TROUBLE = re.compile(r'^\S+Z \S+ (?:warning|error|info task\.stopped .*reason="[^"]).*', re.M)
 TROUBLES_TOLD = 10
+# Tests preload libraries before ASan's. Its usual quarantine is 256 MB for each process, and a lab has twenty.
+ASAN_OPTIONS = "verify_asan_link_order=0:quarantine_size_mb=16"
+# Beside gcc's ASan, UBSan writes its report to standard error, and only the summary to log_path.
+UBSAN_OPTIONS = "print_summary=1:print_stacktrace=1"
 
 
-def pytest_configure():
+def pytest_configure(config):
+    config.addinivalue_line("markers", "gate: shows the main job, and runs in the fast gate on a sanitized build")
     if not harness.CAIS.is_file():
         pytest.exit(f"there is no {harness.CAIS}: build it first, or set CAIS", returncode=3)
+
+
+def is_ours(pid, variables, owner, below):
+    """Whether it has inherited our mark. Name servers, HAProxy and tasks inherit nothing, but use our temporary directory."""
+    if variables.get(harness.OWNER) == owner:
+        return True
+    if "CAIS_TASK_ID" in variables and os.readlink(f"/proc/{pid}/cwd").startswith(below):
+        return True
+    program, _, words = pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="replace").partition("\0")
+    return os.path.basename(program) in ("cais", "haproxy") and below in words
+
+
+def processes_left(owner, below):
+    """(pid, start time) -> command line, of our live processes and their descendants."""
+    seen = {int(entry.name): harness.environment_of(entry.name) for entry in pathlib.Path("/proc").glob("[0-9]*")}
+    live = {pid: (variables, status) for pid, (variables, status) in seen.items() if status and status[0] not in "ZX" and pid != os.getpid()}
+    ours, found = set(), {}
+    for pid, (variables, _) in live.items():
+        with contextlib.suppress(OSError):
+            if is_ours(pid, variables, owner, below):
+                ours.add(pid)
+    while children := {pid for pid, (_, status) in live.items() if int(status[1]) in ours} - ours:
+        ours |= children
+    for pid in ours:
+        with contextlib.suppress(OSError):
+            found[pid, live[pid][1][19]] = pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="replace").replace("\0", " ")
+    return found
+
+
+def end_processes_left(owner, below):
+    """Give them time to end, and kill those that do not: their pids and command lines."""
+    with contextlib.suppress(AssertionError):
+        harness.wait_until("all processes have ended", lambda: not processes_left(owner, below))
+        return []
+    left = processes_left(owner, below)
+    for pid, _ in left:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    return [f"{pid} {line}" for (pid, _), line in sorted(left.items())]
+
+
+@contextlib.contextmanager
+def checked_environment(file_name, below):
+    """The environment of a file's processes. The file fails if one of them outlives it, or has written a sanitizer's report."""
+    with tempfile.TemporaryDirectory(prefix="cais-reports-") as reports, pytest.MonkeyPatch.context() as patch:
+        os.chmod(reports, 0o1733)  # Some labs belong to another user.
+        owner = os.path.basename(reports)
+        patch.setenv(harness.OWNER, owner)
+        patch.setenv(harness.REPORTS, reports)
+        for name, ours in (("ASAN_OPTIONS", ASAN_OPTIONS), ("UBSAN_OPTIONS", UBSAN_OPTIONS)):
+            patch.setenv(name, f"{ours}:{os.environ.get(name, '')}:log_path={reports}/report")
+        for name, ours in (("CAIS_ELECTION_TIMEOUT_MS", harness.ELECTION_TIMEOUT_MS), ("CAIS_WORKER_LOST_MS", harness.WORKER_LOST_MS)):
+            patch.setenv(name, os.environ.get(name, str(ours)))
+        yield
+        problems = [f"left running: {line}" for line in end_processes_left(owner, below)]
+        written = [path.read_text(errors="replace") for path in sorted(pathlib.Path(reports).iterdir())]
+    problems += [text for text in written if re.search(r"(ERROR|SUMMARY): \w+Sanitizer|runtime error: ", text)]
+    if problems:
+        pytest.fail("\n".join([f"{file_name}:", *problems]), pytrace=False)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def environment(request, tmp_path_factory):
+    """The module's first finalizer runs last. A fixture's own teardown can run before the lab's, if the last test has no lab."""
+    stack = contextlib.ExitStack()
+    request.node.addfinalizer(stack.close)
+    stack.enter_context(checked_environment(request.node.path.name, f"{tmp_path_factory.getbasetemp()}/"))  # Each lane has its own.
 
 
 def last_troubles(item):

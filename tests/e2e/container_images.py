@@ -24,6 +24,7 @@ import sys
 import tarfile
 import time
 
+HANG_S = 120 * float(os.environ.get("CAIS_PATIENCE", "1"))  # As in harness.py, which would need boto3.
 BUSYBOX = "/usr/bin/busybox"
 APPLETS = ("sh", "cat", "echo", "env", "httpd", "id", "kill", "ls", "mkdir", "mount", "nc", "ping", "ps", "pwd", "rm",
            "sleep", "stat", "test", "touch", "trap", "true", "false", "wget", "whoami", "wc", "grep", "ip", "hostname",
@@ -132,13 +133,13 @@ class Registry:
             return connection.getresponse().status in (200, 401)
         return False
 
-    def start(self, bound=20):
+    def start(self):
         self.path.mkdir(parents=True, exist_ok=True)
         (self.path / "config.yml").write_text(self.settings())
         with open(self.path / "log", "ab") as log:
             self.process = subprocess.Popen(["/usr/bin/docker-registry", "serve", self.path / "config.yml"],
                                             stdout=log, stderr=log, stdin=subprocess.DEVNULL)
-        until = time.monotonic() + bound
+        until = time.monotonic() + HANG_S
         while not self.answers():
             if self.process.poll() is not None or time.monotonic() > until:
                 self.stop()
@@ -156,7 +157,7 @@ class Registry:
         """Copy an image there. Returns the reference under which containers have it."""
         login = ["--dest-creds", f"{self.user}:{self.password}"] if self.user else []
         subprocess.run(["/usr/bin/skopeo", "--insecure-policy", "copy", "--quiet", "--dest-tls-verify=false", *login,
-                        layout, f"docker://{self.address}/{name}"], check=True, timeout=60)
+                        layout, f"docker://{self.address}/{name}"], check=True, timeout=HANG_S)
         return f"{self.address}/{name}"
 
     def __enter__(self):

@@ -1,9 +1,11 @@
 """A lab of real processes for one story, the clients to talk to it, and ways to wait."""
 import contextlib
+import functools
 import http.client
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -29,14 +31,26 @@ SIGNED = {
 }
 ZONES = ("us-east-1a", "us-east-1b", "us-east-1c")
 PATIENCE = float(os.environ.get("CAIS_PATIENCE", "1"))  # How much longer than here things may take on a slow machine.
+HANG_S = int(120 * PATIENCE)  # The only upper bound on wall time: what takes longer counts as hanging.
+# Tests run managers with these, so that a busy machine causes no election and loses no worker. Benchmarks keep the defaults.
+ELECTION_TIMEOUT_MS = int(1000 * max(1, PATIENCE))
+WORKER_LOST_MS = int(6000 * max(1, PATIENCE))
+COMMIT_DELAY = "CAIS_TEST_COMMIT_DELAY_MS"
+OWNER = "E2E_OWNER"  # Marks the processes of one test file. cais refuses variables that begin with CAIS_ and that it does not know.
+REPORTS = "E2E_SANITIZER_REPORTS"  # The directory for them, while a test file runs.
+SANITIZER_REPORT = re.compile(rb"ERROR: \w+Sanitizer|: runtime error: ")
+FAILOVER = re.compile("No leader is known|Leadership was lost|no manager (can be reached )?that keeps", re.I)
 SESSIONS = threading.local()
 NOT_YET = (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, OSError, http.client.HTTPException)
 
 
-def wait_until(what, condition, bound, every=0.1):
-    """The condition's first true value. Errors of clients count as not yet; after `bound` seconds it fails."""
+def wait_until(what, condition, bound=0, every=0.1):
+    """The condition's first true value. Errors of clients count as not yet.
+
+    It fails after HANG_S. A `bound` in seconds can only lengthen that, for work that is known to take minutes.
+    """
     last = None
-    bound *= PATIENCE
+    bound = max(HANG_S, bound * PATIENCE)
     until = time.monotonic() + bound
     while True:
         is_last = time.monotonic() > until  # An answer from before a stall does not decide.
@@ -51,9 +65,38 @@ def wait_until(what, condition, bound, every=0.1):
         time.sleep(every)
 
 
+def without_deadlines(scenario):
+    """A scenario's text in which each `wait until`, and each `expect ... within`, has at least HANG_S."""
+    def lengthen(statement):
+        given = int(statement[2] or 0) * (60 if statement[3] == "min" else 1)
+        return f"{statement[1]} within {max(given, HANG_S)}s"
+    return re.sub(r"(?m)(\bwait until [^;#\r\n]*?|\bexpect [^;#\r\n]*?(?= within ))(?: within (\d+)(s|min))?(?= *(?:[;#\r]|$))", lengthen, scenario)
+
+
+def passed_on():
+    """The variables that a test has to add to an environment that it builds from nothing."""
+    names = (COMMIT_DELAY, OWNER, "ASAN_OPTIONS", "UBSAN_OPTIONS", "CAIS_ELECTION_TIMEOUT_MS", "CAIS_WORKER_LOST_MS")
+    return {name: os.environ[name] for name in names if name in os.environ}
+
+
+def environment_for(program, **more):
+    """Our environment and more. A released version would refuse the commit delay as an unknown variable."""
+    is_released = "released" in pathlib.Path(program).parts
+    return {name: value for name, value in {**os.environ, **more}.items() if not (is_released and name == COMMIT_DELAY)}
+
+
+def keep_sanitizer_reports(logs):
+    """Processes that cais starts with an empty environment write their reports to the log of their node."""
+    for log in logs if REPORTS in os.environ else ():
+        with contextlib.suppress(FileNotFoundError):
+            if found := SANITIZER_REPORT.search(log.read_bytes()):
+                with open(pathlib.Path(os.environ[REPORTS], "logs"), "ab") as kept:
+                    kept.write(bytes(log) + b": " + found.string[found.start():found.start() + 8192] + b"\n")
+
+
 def version():
     """Of the program under test. It changes with each commit."""
-    return subprocess.run([CAIS, "--version"], check=True, stdout=subprocess.PIPE, text=True, timeout=60).stdout.split()[1]
+    return subprocess.run([CAIS, "--version"], check=True, stdout=subprocess.PIPE, text=True, timeout=HANG_S).stdout.split()[1]
 
 
 def session(**keys):
@@ -66,6 +109,26 @@ def session(**keys):
     return made[name]
 
 
+def client(endpoint, service="ecs", attempts=None, timeout=HANG_S):
+    """A boto3 client that repeats a call only as failover requires: after a broken connection, a 503, or a change of leaders.
+
+    An SDK repeats every error of the server, which would hide faults, and gives up after a time that depends on chance.
+    """
+    def pause(response, request_dict, caught_exception, **told):
+        until = request_dict["context"].setdefault("repeat_until", time.monotonic() + HANG_S)
+        if caught_exception:
+            is_failover = isinstance(caught_exception, (botocore.exceptions.ConnectionError, botocore.exceptions.HTTPClientError))
+        else:
+            status = response[0].status_code
+            is_failover = status == 503 or status >= 500 and FAILOVER.search(response[1].get("Error", {}).get("Message") or "")
+        return 0.1 if is_failover and told["attempts"] != attempts and time.monotonic() < until else None
+
+    config = botocore.config.Config(retries={"mode": "standard", "total_max_attempts": 1}, connect_timeout=HANG_S, read_timeout=timeout)
+    made = session().client(service, endpoint_url=endpoint, config=config)
+    made.meta.events.register("needs-retry", pause)
+    return made
+
+
 def paths_below(directory):
     """Everything in a directory that is in use. Path.rglob() fails if a folder goes while it looks."""
     return [pathlib.Path(folder, name) for folder, folders, files in os.walk(directory) for name in folders + files]
@@ -74,7 +137,7 @@ def paths_below(directory):
 def read_below(directory, is_wanted=lambda path: True):
     """path -> bytes, of files in a directory that is in use. If one is moved or goes meanwhile, all are read again."""
     return wait_until(f"files in {directory} are read", lambda: {
-        path: path.read_bytes() for path in paths_below(directory) if is_wanted(path) and path.is_file()}, 10)
+        path: path.read_bytes() for path in paths_below(directory) if is_wanted(path) and path.is_file()})
 
 
 def logs_below(directory):
@@ -97,7 +160,7 @@ def free_port():
     raise AssertionError("no free port")
 
 
-def fetch(address, timeout=2):
+def fetch(address, timeout=HANG_S):
     """GET / there: the body, or None when nobody answers."""
     host, port = address
     connection = http.client.HTTPConnection(host, port, timeout=timeout)
@@ -116,8 +179,9 @@ def resolve(name, api):
     host, port = api.split(":")
     labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
-        asked.settimeout(2)
-        asked.sendto(b"\0\1\1\0\0\1\0\0\0\0\0\0" + labels + b"\0\0\1\0\1", (host, int(port) + 3))
+        asked.settimeout(HANG_S)
+        asked.connect((host, int(port) + 3))  # A closed port is then an error, not silence.
+        asked.send(b"\0\1\1\0\0\1\0\0\0\0\0\0" + labels + b"\0\0\1\0\1")
         answer = asked.recv(4096)
     count, at = int.from_bytes(answer[6:8], "big"), 12 + len(labels) + 5
     assert len(answer) >= at + 16 * count  # A pointer to the name, type, class, TTL, length and address of each.
@@ -127,12 +191,13 @@ def resolve(name, api):
 def exposed(api):
     """The numbers at /metrics of the manager at this address, by name."""
     host, port = api.split(":")
-    with contextlib.closing(http.client.HTTPConnection(host, int(port), timeout=10)) as connection:
+    with contextlib.closing(http.client.HTTPConnection(host, int(port), timeout=HANG_S)) as connection:
         connection.request("GET", "/metrics")
         lines = connection.getresponse().read().decode().splitlines()
     return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if not line.startswith("#"))}
 
 
+@functools.cache
 def no_containers():
     """Why this machine runs no tasks in containers, by `cais worker --check`; None if it does."""
     for line in Lab.verb("worker", "--check").stdout.splitlines():
@@ -223,8 +288,10 @@ class Lab:
     def cais(self, verb, *words, check=True, timeout=90):
         """Run `cais lab VERB …` for this lab."""
         line = [self.program, "lab", verb, "--dir", self.directory, *words]
+        if "--purge" in words:
+            keep_sanitizer_reports(self.directory.glob("*/log"))
         done = subprocess.run([str(w) for w in line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True, timeout=timeout * PATIENCE)
+                              stderr=subprocess.PIPE, text=True, timeout=timeout, env=environment_for(self.program))
         assert not check or done.returncode == 0, f"cais lab {verb} {words}: {done.stdout}{done.stderr}"
         return done
 
@@ -232,7 +299,7 @@ class Lab:
     def verb(*words, timeout=60):
         """Run `cais VERB ...`, one that is not the lab's."""
         return subprocess.run([str(w) for w in (CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True, timeout=timeout * PATIENCE)
+                              stderr=subprocess.PIPE, text=True, timeout=timeout)
 
     def up(self, *words, check=True):
         return self.cais("up", "--api", f"127.0.0.1:{self.port}", *words, check=check)
@@ -254,7 +321,11 @@ class Lab:
         def elected():
             name = self.status()["leader"]
             return name if name and (among is None or name in among) else None
-        return wait_until("a leader", elected, 20)
+        return wait_until("a leader", elected)
+
+    def term(self):
+        """The leader's term, once there is a leader."""
+        return wait_until("a leader", lambda: (status := self.status())["leader"] and status["term"])
 
     def followers(self):
         leader = self.leader()
@@ -262,16 +333,18 @@ class Lab:
 
     # ---- clients
 
-    def client(self, api=None, stale=False, attempts=10, timeout=10, service="ecs"):
+    def client(self, api=None, stale=False, attempts=None, timeout=HANG_S, service="ecs"):
         """A boto3 client of the lab's front, or of one manager's own address."""
-        config = botocore.config.Config(
-            retries={"mode": "standard", "total_max_attempts": attempts}, connect_timeout=5, read_timeout=timeout)
-        client = session().client(
-            service, endpoint_url=f"http://{api}" if api else self.endpoint, config=config)
+        made = client(f"http://{api}" if api else self.endpoint, service, attempts, timeout)
         if stale:
-            client.meta.events.register(
+            made.meta.events.register(
                 "before-call.ecs", lambda params, **_: params["headers"].update({"X-Cais-Consistency": "stale"}))
-        return client
+        return made
+
+    def catch_up(self):
+        """Every manager has applied all that was acknowledged until now: a linearizable read waits for that."""
+        for manager in self.managers().values():
+            self.client(manager["api"]).list_clusters()
 
     def stale_clients(self):
         """A client of each manager that reads what that manager itself has."""
@@ -281,14 +354,19 @@ class Lab:
         """The real aws CLI: `aws ecs …`, its JSON answer if it prints one."""
         done = subprocess.run(
             [AWS, "--endpoint-url", self.endpoint, "--output", "json", service, *map(str, words)],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout * PATIENCE,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=timeout,
             env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab",
                  "AWS_DEFAULT_REGION": REGION, "AWS_PAGER": "", "AWS_CONFIG_FILE": "/dev/null",
                  "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_EC2_METADATA_DISABLED": "true"})
         assert done.returncode == 0, f"aws {service} {' '.join(map(str, words))}: {done.stderr}"
         return json.loads(done.stdout) if done.stdout.strip() else None
 
-    def post(self, body, target=None, api=None, timeout=10, **more):
+    def aws_wait(self, waiter, **named):
+        """`aws ecs wait WAITER`. The CLI pauses 6 or 15 s between polls, so boto3's waiter of that name polls first, and often."""
+        self.client().get_waiter(waiter.replace("-", "_")).wait(**named, WaiterConfig={"Delay": 0.1, "MaxAttempts": 10 * HANG_S})
+        self.aws("wait", waiter, *(word for name, values in named.items() for word in (f"--{name}", *values)))
+
+    def post(self, body, target=None, api=None, timeout=HANG_S, **more):
         """A request as no SDK would send it: (status, answer). A header of None is left out."""
         host, port = (api or f"127.0.0.1:{self.port}").split(":")
         connection = http.client.HTTPConnection(host, int(port), timeout=timeout)
@@ -332,16 +410,16 @@ class Lab:
 
     def output(self, task_id, name="main.stdout"):
         """What a container on w1 has written. The worker moves that to ended/ some time after the task has stopped."""
-        return wait_until(f"the log {name}", lambda: [path.read_text() for path in self.directory.glob(f"w1/*/{task_id}/{name}.log")], 10)[0]
+        return wait_until(f"the log {name}", lambda: [path.read_text() for path in self.directory.glob(f"w1/*/{task_id}/{name}.log")])[0]
 
-    def wait_serving(self, count, zones=None, bound=30):
+    def wait_serving(self, count, zones=None):
         """Exactly `count` tasks, each RUNNING and answering, spread as asked: gives them."""
         def serving():
             tasks = self.tasks()
             if len(tasks) == count and (zones is None or self.zones(tasks) == zones):
                 return tasks if all(task.answers() for task in tasks) else None
             return None
-        return wait_until(f"{count} tasks serving, by zone {zones}", serving, bound)
+        return wait_until(f"{count} tasks serving, by zone {zones}", serving)
 
     def service(self, name="web", ecs=None):
         return (ecs or self.client()).describe_services(services=[name])["services"][0]
@@ -369,9 +447,10 @@ class Writers:
     that was acknowledged and not found right afterwards.
     """
 
-    def __init__(self, lab, count=8, prefix="write"):
+    def __init__(self, lab, count=8, prefix="write", timeout=6):
         self.lab = lab
         self.prefix = prefix
+        self.timeout = timeout  # Then a client counts an error, and goes on with the next name.
         self.acknowledged = []
         self.missing = []
         self.errors = []
@@ -387,11 +466,11 @@ class Writers:
     def __exit__(self, *_):
         self.ended.set()
         for thread in self.threads:
-            thread.join(30)
+            thread.join(HANG_S)
         assert not any(thread.is_alive() for thread in self.threads), "a client hangs"
 
     def work(self, number):
-        ecs = self.lab.client(attempts=1, timeout=6)
+        ecs = self.lab.client(attempts=1, timeout=self.timeout)
         count = 0
         while not self.ended.is_set():
             name = f"{self.prefix}-{number}-{count}"
@@ -407,10 +486,10 @@ class Writers:
                 self.errors.append(repr(error))
                 self.ended.wait(0.02)
 
-    def wait_for(self, more, bound=20):
+    def wait_for(self, more):
         """Until that many further writes were acknowledged."""
         goal = len(self.acknowledged) + more
-        wait_until(f"{more} more writes acknowledged", lambda: len(self.acknowledged) >= goal, bound, every=0.02)
+        wait_until(f"{more} more writes acknowledged", lambda: len(self.acknowledged) >= goal, every=0.02)
 
 
 def worker_of(lab, task):
@@ -430,8 +509,8 @@ def absent_clusters(ecs, names):
     return set(names) - seen
 
 
-def on_every_manager(lab, names, bound=20):
+def on_every_manager(lab, names):
     """Every manager itself has every one of these clusters."""
     for name, ecs in lab.stale_clients().items():
         wait_until(f"{name} has all {len(names)} acknowledged writes",
-                   lambda ecs=ecs: absent_clusters(ecs, names) == set(), bound)
+                   lambda ecs=ecs: absent_clusters(ecs, names) == set())

@@ -53,7 +53,7 @@ def log_configuration(group: str, **options: str) -> dict:
 def events(lab: harness.Lab, group: str, **wanted):
     """All pages of FilterLogEvents, without an SDK, which would take longer than the managers."""
     while True:
-        status, page = lab.post(json.dumps({"logGroupName": group, **wanted}), "Logs_20140328.FilterLogEvents", timeout=30)
+        status, page = lab.post(json.dumps({"logGroupName": group, **wanted}), "Logs_20140328.FilterLogEvents")
         if status != 200:
             raise OSError(f"FilterLogEvents: {status} {page}")
         yield from page.get("events", ())
@@ -90,7 +90,7 @@ class Load:
         self.writers = [f"{task}/{name}" for task in self.tasks for name in self.names]
         pages = lab.client(service="logs").get_paginator("describe_log_streams")
         wait_until("every writer has a stream", lambda: len(self.writers) == sum(
-            len(page["logStreams"]) for page in pages.paginate(logGroupName=group)), 60)
+            len(page["logStreams"]) for page in pages.paginate(logGroupName=group)))
 
     def on(self, workers) -> list[str]:
         """The writers that these workers run."""
@@ -106,11 +106,11 @@ class Load:
     def run_for(self, ms: float, writer: str) -> None:
         """Until this writer has written for so much longer."""
         until = now_ms() + ms
-        wait_until(f"{writer} writes on", lambda: self.written(writer)[-1].ms > until, 30 + ms / 1000, every=0.25)
+        wait_until(f"{writer} writes on", lambda: self.written(writer)[-1].ms > until, every=0.25)
 
     def stop(self) -> None:
         self.stop_file.touch()
-        wait_until("the writers have ended", lambda: not set(self.tasks) & set(harness.processes_of_tasks()), 30)
+        wait_until("the writers have ended", lambda: not set(self.tasks) & set(harness.processes_of_tasks()))
 
     def kept(self, writers=None) -> collections.Counter:
         """How many lines the managers have of each writer, or of these."""
@@ -137,20 +137,25 @@ def tail(lab: harness.Lab, group: str):
             reader.join()
 
 
-def burn(load: Load, workers: list[str], *verb: str) -> collections.Counter:
+def burn(load: Load, is_timed: bool, workers: list[str], *verb: str) -> collections.Counter:
     """End these workers with their tasks. Gives how many lines each of their writers had written early enough; those are kept."""
     writers, safe_ms = load.on(workers), now_ms() - SAFE_MS * harness.PATIENCE
+
+    def early() -> collections.Counter:
+        return collections.Counter({writer: sum(line.ms < safe_ms for line in load.written(writer)) for writer in writers})
+    if not is_timed:
+        wait_until("the managers have the early lines", lambda: all(early().values()) and not early() - load.kept(writers))
     load.lab.cais(*verb)
-    due = collections.Counter({writer: sum(line.ms < safe_ms for line in load.written(writer)) for writer in writers})
+    due = early()
     assert writers and all(due.values()), due
-    wait_until("the managers have what was written early enough", lambda: not due - load.kept(writers), 10)
+    wait_until("the managers have what was written early enough", lambda: not due - load.kept(writers))
     return due
 
 
-def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, between_ms: float) -> int:
+def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, between_ms: float, is_timed: bool = True) -> int:
     """A worker goes, then a zone, and once that is back the leader. Gives how many lines had to be there, and were.
 
-    The lab needs a zone with two workers.
+    The lab needs a zone with two workers. Benchmarks hold lines to SAFE_MS; without is_timed each fault waits until they have arrived.
     """
     load = Load(lab, "/faults", per_worker, lines_per_s)
     *_, last = workers = lab.workers()
@@ -159,10 +164,10 @@ def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, betwee
     survivors = load.on(set(workers) - {last, *in_zone})
     with tail(lab, load.group) as seen:
         load.run_for(SAFE_MS * harness.PATIENCE, survivors[0])
-        wait_until("the tail has begun", lambda: seen, 30)
-        due = burn(load, [last], "kill", "--tasks", last)
+        wait_until("the tail has begun", lambda: seen)
+        due = burn(load, is_timed, [last], "kill", "--tasks", last)
         load.run_for(between_ms, survivors[0])
-        due += burn(load, in_zone, "fail-zone", zone)
+        due += burn(load, is_timed, in_zone, "fail-zone", zone)
         load.run_for(between_ms, survivors[0])
         lab.cais("restore-zone", zone)
         lab.client().create_cluster(clusterName="restored")
@@ -170,14 +175,14 @@ def outlive_faults(lab: harness.Lab, per_worker: int, lines_per_s: float, betwee
         lab.cais("kill", "leader")
         load.run_for(between_ms, survivors[0])
         load.stop()
-        wait_until("the supervisors have written all", lambda: not set(survivors) & set(load.on(workers)), 30)
+        wait_until("the supervisors have written all", lambda: not set(survivors) & set(load.on(workers)))
         due += collections.Counter({writer: load.written(writer)[-1].number + 1 for writer in survivors})
-        wait_until("the managers have all lines", lambda: not due - load.kept(), 30, every=0.5)
+        wait_until("the managers have all lines", lambda: not due - load.kept(), every=0.5)
 
         def is_due(text: str) -> bool:
             """The last lines of a worker that went may come when it is back, which is too late for a tail."""
             line = parse(text)
             return line.number < due[line.writer]
-        wait_until("the tail has shown them", lambda: count_in_order(filter(is_due, seen[:])) == due, 60, every=1)
+        wait_until("the tail has shown them", lambda: count_in_order(filter(is_due, seen[:])) == due, every=1)
     assert len(set(seen)) == len(seen), "the tail has shown a line twice"
     return due.total()

@@ -21,17 +21,16 @@ import pathlib
 import shlex
 import signal
 import subprocess
+import time
 import uuid
-
-import botocore.config
 
 import container_images
 import harness
 from harness import wait_until
 
 NEW_NETWORK = 0x40000000
+MAP_CHECK_S = 10  # MAP_CHECK_MS: a worker checks its rules and routes so often, whatever it is told.
 API_PORT, RPC_PORT, PEER_PORT = 4510, 4511, 4512
-START_S = 30
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 # The first process of a machine collects orphans, and ends with its standard input. The kernel lets containers with users of their
@@ -69,7 +68,7 @@ def missing():
 
 def run(*words, check=True, timeout=30, input=""):
     """A command where the story is: on the router, while a site is open."""
-    done = subprocess.run([str(word) for word in words], input=input, capture_output=True, text=True, timeout=timeout * harness.PATIENCE)
+    done = subprocess.run([str(word) for word in words], input=input, capture_output=True, text=True, timeout=timeout)
     assert not check or done.returncode == 0, f"{shlex.join(map(str, words))}: {done.stdout}{done.stderr}"
     return done
 
@@ -78,7 +77,19 @@ def child_of(pid):
     def child():
         children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
         return children and int(children[0])
-    return wait_until(f"process {pid} has a child", child, START_S, every=0.01)
+    return wait_until(f"process {pid} has a child", child, every=0.01)
+
+
+def without_periodic_check(*steps):
+    """Workers react to changes at once. Each step makes a change and waits for its effect.
+
+    The steps are repeated so often that a worker which waited for its periodic check would take longer than the hang limit.
+    """
+    until = time.monotonic() + harness.HANG_S
+    for _ in range(-(-(harness.HANG_S // MAP_CHECK_S + 2) // len(steps))):
+        for step in steps:
+            step()
+    assert time.monotonic() < until, "each change waited for the periodic check"
 
 
 def set_option(name, value):
@@ -106,7 +117,8 @@ class Daemon:
 
     def start(self):
         with open(self.directory.with_name(f"{self.name}.log"), "ab") as log:
-            self.process = subprocess.Popen([*self.machine.entry(), *self.words], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen([*self.machine.entry(), *self.words], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env=harness.environment_for(self.words[0]))
         return self
 
     def runs(self):
@@ -119,7 +131,7 @@ class Daemon:
     def kill(self, how=signal.SIGKILL):
         """Only this process ends: the tasks of a worker run on."""
         os.kill(self.pid(), how)
-        self.process.wait(START_S * harness.PATIENCE)
+        self.process.wait(harness.HANG_S)
 
     def stop(self):
         self.kill(signal.SIGTERM)
@@ -160,7 +172,7 @@ class Machine:
             os.kill(self.first_pid, signal.SIGKILL)
             for process in (*(daemon.process for daemon in ran), self.holder):
                 process.send_signal(signal.SIGCONT)  # nsenter stops when its child is stopped.
-                process.wait(START_S * harness.PATIENCE)
+                process.wait(harness.HANG_S)
             self.holder.stdin.close()
             self.holder.stdout.close()
             self.holder = None
@@ -294,7 +306,7 @@ class Machines:
                 "--join", f"{machines[0].address}:{PEER_PORT}", "--token-file", self.path / "m1" / "manager.token")
             self.manager_daemons.append(machine.daemon(name, program, "manager", "--dir", self.path / name, "--name", name, "--zone",
                                                        machine.name, "--bind", machine.address, "--any-key", *first, *more))
-            wait_until(f"{name} votes", lambda: self.status(self.manager_daemons[-1])["member"] == "voter", START_S)
+            wait_until(f"{name} votes", lambda: self.status(self.manager_daemons[-1])["member"] == "voter")
         self.client().create_cluster()
         return self.manager_daemons
 
@@ -306,12 +318,11 @@ class Machines:
     def leader(self):
         """The daemon of the manager that leads, once there is one."""
         return wait_until("a leader that is ready", lambda: next(
-            (each for each in self.manager_daemons if each.runs() and self.status(each).get("ready")), None), START_S)
+            (each for each in self.manager_daemons if each.runs() and self.status(each).get("ready")), None))
 
     def client(self, service="ecs"):
         """A boto3 client of the manager that leads now."""
-        config = botocore.config.Config(retries={"mode": "standard", "total_max_attempts": 10}, connect_timeout=5, read_timeout=20)
-        return harness.session().client(service, endpoint_url=f"http://{self.leader().machine.address}:{API_PORT}", config=config)
+        return harness.client(f"http://{self.leader().machine.address}:{API_PORT}", service)
 
     def verb(self, *words, **how):
         """`cais WORDS` on the leader's machine: what it printed."""
@@ -330,7 +341,7 @@ class Machines:
         def connected():
             return next((each["containerInstanceArn"] for each in self.instances() if each["agentConnected"] and
                          each["ec2InstanceId"] == name), None)
-        return wait_until(f"the worker {name} is connected", connected, START_S)
+        return wait_until(f"the worker {name} is connected", connected)
 
     def instances(self):
         ecs = self.client()
@@ -339,7 +350,7 @@ class Machines:
 
     # ---- tasks, as DescribeTasks has them
 
-    def running(self, count, bound=START_S, **which):
+    def running(self, count, **which):
         """Wait until ListTasks has so many of these tasks, and all run."""
         ecs = self.client()
 
@@ -347,7 +358,7 @@ class Machines:
             arns = ecs.list_tasks(**which)["taskArns"]
             tasks = ecs.describe_tasks(tasks=arns)["tasks"] if arns else []
             return tasks if [task["lastStatus"] for task in tasks] == ["RUNNING"] * count else None
-        return wait_until(f"{count} tasks run: {which}", there, bound)
+        return wait_until(f"{count} tasks run: {which}", there)
 
     def start_tasks(self, *workers, **request):
         """StartTask on each of the workers of these names. Gives the tasks in that order, when all run."""
@@ -363,7 +374,7 @@ class Machines:
             stopped = [task.get("stoppedReason") for task in tasks.values() if task["lastStatus"] == "STOPPED"]
             assert not stopped, stopped
             return all(task["lastStatus"] == "RUNNING" for task in tasks.values()) and [tasks[arn] for arn in arns]
-        return wait_until(f"tasks run on {workers}", there, START_S)
+        return wait_until(f"tasks run on {workers}", there)
 
     def find(self, task, container="*"):
         """The machine of a task, and the file of its network namespace: of one container's, in mode bridge."""
@@ -381,6 +392,6 @@ class Machines:
         return run("nsenter", f"--net={self.network(where)}", *words, **how)
 
     def fetch(self, where, address, port=80, timeout=2):
-        """What a task or a machine gets for GET / from there; None if nobody answers."""
+        """What a task or a machine gets for GET / from there; None if nobody answers in that time, as when a filter drops."""
         with inside(self.network(where)):
             return harness.fetch((address, port), timeout)

@@ -10,8 +10,7 @@ import botocore.config
 import harness
 
 NET = f"127.220.{os.getpid() % 250 + 1}."  # Of this run alone.
-START_S = 20
-END_S = 10
+LOST_MS = harness.WORKER_LOST_MS  # Then a stand-by replaces a silent voter.
 
 
 class Managers:
@@ -33,9 +32,9 @@ class Managers:
     def api(self, name):
         return f"{self.host(name)}:{self.port}"
 
-    def client(self, name, stale=False, timeout=10, service="ecs", keys=harness.KEYS):
+    def client(self, name, stale=False, timeout=harness.HANG_S, service="ecs", keys=harness.KEYS):
         """A boto3 client of one manager, which tries once."""
-        config = botocore.config.Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=timeout)
+        config = botocore.config.Config(retries={"total_max_attempts": 1}, connect_timeout=harness.HANG_S, read_timeout=timeout)
         ecs = harness.session(**keys).client(service, endpoint_url=f"http://{self.api(name)}", config=config)
         if stale:
             ecs.meta.events.register("before-call.ecs",
@@ -45,7 +44,8 @@ class Managers:
     def verb(self, name, *words, check=True, program=harness.CAIS):
         """An operator's verb at one manager: what it printed."""
         done = subprocess.run([str(program), *map(str, words), "--dir", str(self.path / name)], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=START_S)
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=harness.HANG_S,
+                              env=harness.environment_for(program))
         assert not check or done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
         return done.stdout
 
@@ -60,23 +60,26 @@ class Managers:
     def token_file(self):
         return self.path / "m1" / "manager.token"
 
+    def environment_of(self, name):
+        return harness.environment_for(self.programs.get(name, harness.CAIS), **self.environment.get(name, {}))
+
     def words(self, name, *more):
         return [str(self.programs.get(name, harness.CAIS)), "manager", "--dir", str(self.path / name), "--bind", self.host(name),
                 *self.signing, *map(str, self.more), *map(str, more)]
 
     def first_words(self, name, zone):
         return ["--name", name, "--zone", zone, "--api-port", self.port, "--rpc-port", self.port + 1,
-                "--peer-port", self.port + 2, "--manager-lost-ms", 2000]
+                "--peer-port", self.port + 2, "--manager-lost-ms", LOST_MS]
 
     def start(self, name, *more):
         """Start it, or start it again: with no more than its directory and address, unless told otherwise."""
         with open(self.path / f"{name}.log", "ab") as log:
             self.children[name] = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self.words(name, *more)], stdin=subprocess.DEVNULL, stdout=log,
-                stderr=subprocess.STDOUT, env={**os.environ, **self.environment.get(name, {})})
+                stderr=subprocess.STDOUT, env=self.environment_of(name))
 
     def again(self, name):
-        self.start(name, "--manager-lost-ms", 2000)
+        self.start(name, "--manager-lost-ms", LOST_MS)
 
     def bootstrap(self, name="m1", zone="a", *more):
         self.start(name, *self.first_words(name, zone), "--bootstrap", *more)
@@ -93,32 +96,33 @@ class Managers:
         with open(self.path / f"{name}.log", "ab") as log:
             self.workers[name] = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *words], stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={**os.environ, **self.environment.get(name, {})})
+                env=self.environment_of(name))
 
     def kill_worker(self, name):
         child = self.workers.pop(name)
         child.send_signal(signal.SIGKILL)
-        child.wait(END_S)
+        child.wait(harness.HANG_S)
 
     def kill(self, name):
         child = self.children.pop(name)
         child.send_signal(signal.SIGKILL)
-        child.wait(END_S)
+        child.wait(harness.HANG_S)
 
     def stop(self, name):
         """Orderly: what it has applied is on the disk then."""
         self.children[name].send_signal(signal.SIGTERM)
         self.wait_end(name)
 
-    def wait_end(self, name, bound=END_S):
+    def wait_end(self, name):
         """The exit status of one that ends by itself."""
-        return self.children.pop(name).wait(bound)
+        return self.children.pop(name).wait(harness.HANG_S)
 
     def end(self):
         for name in list(self.children):
             self.kill(name)
         for name in list(self.workers):
             self.kill_worker(name)
+        harness.keep_sanitizer_reports(self.path.glob("*.log"))
 
     close = end
 
@@ -127,7 +131,7 @@ class Managers:
 
     def status(self, name):
         import http.client
-        connection = http.client.HTTPConnection(self.host(name), self.port, timeout=3)
+        connection = http.client.HTTPConnection(self.host(name), self.port, timeout=harness.HANG_S)
         try:
             connection.request("GET", "/cais/status")
             return json.loads(connection.getresponse().read())
@@ -142,7 +146,7 @@ class Managers:
     def leader(self):
         def ready():
             return next((name for name in self.children if self.quiet(name).get("ready")), None)
-        return harness.wait_until("a leader that is ready", ready, START_S)
+        return harness.wait_until("a leader that is ready", ready)
 
     def quiet(self, name):
         try:
@@ -150,10 +154,10 @@ class Managers:
         except harness.NOT_YET:
             return {}
 
-    def wait_roles(self, wanted, bound=START_S):
-        harness.wait_until(f"roles {wanted}", lambda: self.roles() == wanted, bound)
+    def wait_roles(self, wanted):
+        harness.wait_until(f"roles {wanted}", lambda: self.roles() == wanted)
 
     def recover(self, name):
         done = subprocess.run(self.words(name, "--recover"), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=END_S, env={**os.environ, **self.environment.get(name, {})})
+                              stderr=subprocess.STDOUT, text=True, timeout=harness.HANG_S, env=self.environment_of(name))
         return done.returncode, done.stdout

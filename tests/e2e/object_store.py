@@ -62,12 +62,12 @@ class Store:
             self.child = subprocess.Popen([str(word) for word in words], cwd=self.directory, stdin=subprocess.DEVNULL,
                                           stdout=log, stderr=log, start_new_session=True,
                                           env={**os.environ, "TMPDIR": str(self.sockets)})  # For logs of its own.
-        harness.wait_until("the store serves", self.serves, 60)
+        harness.wait_until("the store serves", self.serves)
 
     def serves(self):
         """It answers, and has room for objects."""
         assert self.child.poll() is None, (self.directory / "log").read_text()[-3000:]
-        with urllib.request.urlopen(f"{self.url}/status", timeout=5) as answer:
+        with urllib.request.urlopen(f"{self.url}/status", timeout=harness.HANG_S) as answer:
             return answer.status == 200
 
     def stop(self):

@@ -48,7 +48,7 @@ def outcome(name, seconds):
     return errno.errorcode.get(kept[name].getsockopt(socket.SOL_SOCKET, socket.SO_ERROR), "connected")
 
 
-def hear(name, size=1, timeout=20):
+def hear(name, size=1, timeout=120):
     kept[name].settimeout(timeout)
     while size > 0:
         data = kept[name].recv(size)
@@ -57,7 +57,7 @@ def hear(name, size=1, timeout=20):
         size -= len(data)
 
 
-def echo(name, size=1, timeout=20):
+def echo(name, size=1, timeout=120):
     """The seconds until so many bytes are back."""
     began = time.monotonic()
     kept[name].settimeout(timeout)

@@ -34,7 +34,7 @@ def provider():
         yield {"TF_REATTACH_PROVIDERS": told.split("'")[1]}
     finally:
         child.terminate()
-        child.wait(30)
+        child.wait(harness.HANG_S)
 
 
 @contextlib.contextmanager
@@ -47,7 +47,7 @@ def terraform_in(work, lab):
     def run(verb, *words):
         done = subprocess.run([INSTALLED / "bin" / "terraform", verb, "-no-color", *words], cwd=work, env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                              timeout=300)  # An aws_lb alone waits for a minute.
+                              timeout=3 * harness.HANG_S)  # An aws_lb alone waits for a minute.
         assert done.returncode == 0, done.stdout[-6000:]
         return done.stdout
     with provider() as told:

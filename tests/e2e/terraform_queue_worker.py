@@ -26,9 +26,9 @@ def test_a_message_is_worked_off_by_a_protected_task(lab, terraform):  # noqa: F
 
     assert lab.service(WORKER)["desiredCount"] == 0
     sqs.send_message(QueueUrl=url, MessageBody="10")
-    (arn,) = wait_until("a task holds the message", protected, 60)
+    (arn,) = wait_until("a task holds the message", protected)
     ecs.update_service(service=WORKER, desiredCount=0)
-    (task,) = wait_until("it has stopped", lambda: [it for it in lab.tasks(ecs, WORKER, "STOPPED") if it.status == "STOPPED"], 60)
+    (task,) = wait_until("it has stopped", lambda: [it for it in lab.tasks(ecs, WORKER, "STOPPED") if it.status == "STOPPED"])
     assert task.arn == arn and task.raw["containers"][0]["exitCode"] == 0
     assert (task.stopping - task.started).total_seconds() >= 9, "it was told to stop before its work was done"
     left = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"])

@@ -12,7 +12,7 @@ LAB = ("--managers=1", "--zones=1", "--workers=1", "--runtime=hollow")
 @needed
 @pytest.mark.parametrize("terraform", ["terraform-queues"], indirect=True)
 def test_the_second_plan_is_empty(lab, terraform):  # noqa: F811
-    sqs = lab.client(service="sqs", timeout=30)
+    sqs = lab.client(service="sqs")
     terraform("apply", "-auto-approve")
     assert "No changes." in terraform("plan")
     lab.client(service="sns").publish(TopicArn="arn:aws:sns:us-east-1:000000000000:orders", Message="an order")

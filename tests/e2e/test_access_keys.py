@@ -12,7 +12,8 @@ import pytest
 import harness
 import managers
 
-SOON_S = 10
+pytestmark = pytest.mark.gate
+
 NAMES = ("m1", "m2", "m3")
 
 
@@ -22,7 +23,7 @@ def cluster(tmp_path_factory):
     made.signing = []
     try:
         made.bootstrap()
-        harness.wait_until("m1 leads", lambda: made.status("m1")["ready"], SOON_S)
+        harness.wait_until("m1 leads", lambda: made.status("m1")["ready"])
         for name in NAMES[1:]:
             made.join(name, name)
         made.wait_roles({name: "voter" for name in NAMES})
@@ -46,7 +47,7 @@ def refusal(call, *words, **more):
 
 def wait_known(cluster, keys):
     for name in NAMES:
-        harness.wait_until(f"{name} knows the key", lambda: cluster.client(name, keys=keys).list_clusters(), SOON_S)
+        harness.wait_until(f"{name} knows the key", lambda: cluster.client(name, keys=keys).list_clusters())
 
 
 def test_nobody_is_let_in_without_a_key_of_the_cluster(cluster):
@@ -63,7 +64,7 @@ def test_a_key_is_good_at_every_manager_until_it_is_deleted(cluster):
     cluster.verb("m2", "keys", "delete", keys["aws_access_key_id"])
     for name in NAMES:
         harness.wait_until(f"{name} has forgotten the key",
-                           lambda: refused_as("UnrecognizedClientException", cluster.client(name, keys=keys)), SOON_S)
+                           lambda: refused_as("UnrecognizedClientException", cluster.client(name, keys=keys)))
 
 
 def refused_as(code, ecs):
@@ -119,7 +120,7 @@ def test_a_read_only_key_changes_nothing_and_reads_no_secret(cluster):
 def test_the_printed_lines_are_what_the_aws_cli_needs(cluster):
     exports = cluster.verb("m1", "keys", "create", "shell")
     command = f"{exports}exec {harness.AWS} --endpoint-url http://{cluster.api('m1')} ecs list-clusters"
-    done = subprocess.run(["sh", "-c", command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
+    done = subprocess.run(["sh", "-c", command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=harness.HANG_S,
                           env={"PATH": os.environ["PATH"], "AWS_DEFAULT_REGION": harness.REGION, "AWS_PAGER": "",
                                "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null"})
     assert done.returncode == 0 and "clusterArns" in done.stdout, done.stderr

@@ -15,7 +15,7 @@ import pytest
 
 import terraform
 import watched
-from harness import exposed, wait_until
+from harness import HANG_S, exposed, wait_until
 
 LAB = ("--workers", "2")
 SECRET = "a-value-that-is-found-at-once"
@@ -45,7 +45,7 @@ class Hook(http.server.BaseHTTPRequestHandler):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         takes = body["Type"] == "SubscriptionConfirmation" or not self.server.is_deaf
         if body["Type"] == "SubscriptionConfirmation":
-            urllib.request.urlopen(body["SubscribeURL"], timeout=10).close()
+            urllib.request.urlopen(body["SubscribeURL"], timeout=HANG_S).close()
         elif takes:
             self.server.heard.append((body["Subject"], json.loads(body["Message"])))
         self.send_response(200 if takes else 503)
@@ -82,7 +82,7 @@ def by_cli(lab, hook, _):
 
 
 def by_boto3(lab, hook, _):
-    subprocess.run([new_python(), "-B", watched.__file__, lab.endpoint, "boto3", hook.url], check=True, timeout=120)
+    subprocess.run([new_python(), "-B", watched.__file__, lab.endpoint, "boto3", hook.url], check=True, timeout=HANG_S)
 
 
 def by_terraform(lab, hook, work):
@@ -128,7 +128,7 @@ def kill_leader(lab, dead=None):
     """The one that was killed before is started first."""
     if dead:
         lab.cais("start", dead)
-        wait_until(f"{dead} follows", lambda: lab.client(lab.managers()[dead]["api"]).list_clusters(), 30)
+        wait_until(f"{dead} follows", lambda: lab.client(lab.managers()[dead]["api"]).list_clusters())
     leader = lab.leader()
     lab.cais("kill", leader)
     return leader
@@ -147,7 +147,7 @@ def story(lab, hook, tmp_path_factory):
 
     def until(what, condition):
         """Meanwhile an application says how much waits."""
-        wait_until(what, lambda: put("Waiting", 7 if (work / "load").exists() else 0) or condition(), 90, every=0.5)
+        wait_until(what, lambda: put("Waiting", 7 if (work / "load").exists() else 0) or condition(), every=0.5)
 
     def have_tasks(count, in_queue):
         found = lab.client().describe_services(services=[*names, "queue"])["services"]
@@ -163,7 +163,7 @@ def story(lab, hook, tmp_path_factory):
         for each in begun:
             each.result()
     wait_until("the hook is subscribed", lambda: sum(
-        each["SubscriptionArn"].startswith("arn:") for each in lab.client(service="sns").list_subscriptions()["Subscriptions"]) == len(names), 20)
+        each["SubscriptionArn"].startswith("arn:") for each in lab.client(service="sns").list_subscriptions()["Subscriptions"]) == len(names))
 
     hook.is_deaf = True
     (work / "load").touch()
@@ -175,7 +175,7 @@ def story(lab, hook, tmp_path_factory):
     until("the hook has heard, and there are more tasks", lambda: have_said_last("ALARM") and have_tasks(2, 2))
     (work / "load").unlink()
     lab.cais("start", kill_leader(lab, dead))  # Before it is measured that the load has gone.
-    wait_until(f"{away} leads", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, away).returncode == 0, 30)
+    wait_until(f"{away} leads", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, away).returncode == 0)
     until("the hook has heard, and there are fewer tasks", lambda: have_said_last("OK") and have_tasks(1, 0))
     return cloudwatch
 
@@ -215,7 +215,7 @@ def test_deliveries_are_counted(lab, story):
     sns = lab.client(service="sns")
     sns.publish(TopicArn=sns.create_topic(Name="cli")["TopicArn"], Subject="By hand", Message="{}")
     wait_until("the leader has counted", lambda: (found := exposed(api))["cais_notifications_delivered_total"] > before
-               and found["cais_notifications_waiting"] == found["cais_notifications_given_up_total"] == 0, 20)
+               and found["cais_notifications_waiting"] == found["cais_notifications_given_up_total"] == 0)
 
 
 def test_containers_are_measured_one_by_one(lab, story):

@@ -3,6 +3,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 import urllib.request
 
 import pytest
@@ -34,7 +35,7 @@ def firing(cluster, tmp_path):
     (tmp_path / "cais.rules.yml").write_text(re.sub(r"(?m)^ +for: .*\n", "", RULES))
 
     def ask():
-        with urllib.request.urlopen(f"http://{at}/api/v1/alerts", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://{at}/api/v1/alerts", timeout=harness.HANG_S) as answer:
             return {each["labels"]["alertname"]: each["annotations"]["summary"] for each in json.load(answer)["data"]["alerts"]}
 
     with open(tmp_path / "prometheus.log", "wb") as log:
@@ -45,11 +46,11 @@ def firing(cluster, tmp_path):
         yield ask
     finally:
         child.kill()
-        child.wait(30)
+        child.wait(harness.HANG_S)
 
 
 def page(cluster, name):
-    with urllib.request.urlopen(f"http://{cluster.api(name)}/metrics", timeout=10) as answer:
+    with urllib.request.urlopen(f"http://{cluster.api(name)}/metrics", timeout=harness.HANG_S) as answer:
         return answer.read().decode()
 
 
@@ -62,11 +63,11 @@ def call(cluster, action, **request):
 
 
 def shows(cluster, name, figures):
-    wait_until(f"{name} shows {figures}", lambda: figures.items() <= exposed(cluster.api(name)).items(), 20)
+    wait_until(f"{name} shows {figures}", lambda: figures.items() <= exposed(cluster.api(name)).items())
 
 
 def test_web_has_too_few_tasks(cluster, firing, tmp_path):
-    cluster.more = ["--map-mb", 256, "--backup-copy", tmp_path, "--worker-lost-ms", 1000]
+    cluster.more = ["--map-mb", 256, "--backup-copy", tmp_path]
     cluster.three()
     token = ["--token-file", cluster.path / "m1" / "worker.token"]
     for name in ("w7", "w8"):
@@ -75,6 +76,7 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     shows(cluster, "m2", {f"cais_workers_connected{ZONE}": 2})
     for family in ("web", "job"):
         ecs.register_task_definition(family=family, containerDefinitions=[{"name": "web", "image": "web", "memory": 80}])
+    began = time.monotonic()
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=2)
     shows(cluster, "m3", {f"cais_service_tasks_desired{WEB}": 2, f"cais_service_tasks_running{WEB}": 2,
                           f"cais_service_tasks_pending{WEB}": 0, "cais_deployments_failed": 0})
@@ -92,23 +94,23 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     leader = cluster.leader()
     shows(cluster, leader, {'cais_managers_reachable{role="voter"}': 3})
     # The killed worker counts too for a while, if it has lived to its first report.
-    wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"), 20)
+    wait_until("a worker is measured", lambda: exposed(cluster.api(leader)).get("cais_workers_measured"))
     there = set(re.findall(r"(?m)^cais_\w+", page(cluster, leader)))
     assert set(re.findall(r"cais_\w+", RULES)) <= there
     for name in cluster.children:
-        done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=60)
+        done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=harness.HANG_S)
         assert done.returncode == 0, done.stderr
     figures = exposed(cluster.api("m1"))
     assert figures['cais_api_request_duration_seconds_bucket{action="CreateService",le="+Inf"}'] == 2
-    assert 0 < figures['cais_api_request_duration_seconds_sum{action="CreateService"}'] < 20
+    assert 0 < figures['cais_api_request_duration_seconds_sum{action="CreateService"}'] < time.monotonic() - began
     assert 0 < figures["cais_state_bytes"] < figures["cais_state_limit_bytes"] == 256 << 20
 
     wanted = {"CaisServiceHasTooFewTasks", "CaisWorkersLost", "CaisDeploymentFailed"}
     wait_until(f"{wanted} fire", lambda: wanted <= firing().keys() and firing()["CaisServiceHasTooFewTasks"].startswith(
-        "web has too few tasks: it lacks 1."), 40)
+        "web has too few tasks: it lacks 1."))
 
     cluster.kill(leader)
     leader = cluster.leader()
     shows(cluster, leader, {'cais_managers{role="voter"}': 3, 'cais_managers_reachable{role="voter"}': 2})
     cluster.kill(leader)
-    wait_until("none leads, and web is still told", lambda: wanted | {"CaisHasNoLeader", "CaisManagerIsDown"} <= firing().keys(), 30)
+    wait_until("none leads, and web is still told", lambda: wanted | {"CaisHasNoLeader", "CaisManagerIsDown"} <= firing().keys())

@@ -1,5 +1,11 @@
 """The whole control plane killed at once: tasks run on, and it comes back as it was."""
+import pytest
+
 from harness import wait_until
+
+pytestmark = pytest.mark.gate
+
+LAB = ("--workers", "6")
 
 
 def lasting(described):
@@ -13,23 +19,23 @@ def test_all_managers_killed(lab):
     lab.client().create_cluster(clusterName="kept")
     processes = lab.identities(tasks)
     service = lasting(lab.service())
-    term = lab.status()["term"]
+    term = lab.term()
 
     names = list(lab.managers())
     for name in names:
         lab.cais("kill", name)
-    wait_until("all are dead", lambda: all(m["state"] != "running" for m in lab.managers().values()), 5)
+    wait_until("all are dead", lambda: all(m["state"] != "running" for m in lab.managers().values()))
     assert all(task.answers() for task in tasks)
 
     for name in names:
         lab.cais("start", name)
     lab.leader()
-    assert lab.status()["term"] > term
-    clusters = wait_until("it answers", lambda: lab.client().list_clusters()["clusterArns"], 20)
+    assert lab.term() > term
+    clusters = wait_until("it answers", lambda: lab.client().list_clusters()["clusterArns"])
     assert any(arn.endswith("/kept") for arn in clusters)
     # Workers get their time to return: nothing is declared lost, so nothing is replaced.
     wait_until("workers are back", lambda: all(
-        i["agentConnected"] for i in instances(lab)) and len(instances(lab)) == 6, 20)
+        i["agentConnected"] for i in instances(lab)) and len(instances(lab)) == 6)
     assert lasting(lab.service()) == service
     assert lab.identities(lab.wait_serving(6)) == processes
 

@@ -10,7 +10,7 @@ import termios
 import time
 import urllib.request
 
-from harness import CAIS, processes_naming, wait_until
+from harness import CAIS, HANG_S, processes_naming, wait_until
 
 LAB = ("--workers", "3")
 TALKER = {"name": "talker", "image": "any", "memory": 32,
@@ -23,12 +23,13 @@ def task_of(lab, family, *containers):
     ecs.create_cluster()
     ecs.register_task_definition(family=family, containerDefinitions=containers)
     arn = ecs.run_task(taskDefinition=family)["tasks"][0]["taskArn"]
-    wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING", 20)
+    wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING")
     return arn
 
 
 def test_logs_are_told_by_every_manager_also_after_the_end(lab):
     arn = task_of(lab, "talker", TALKER)
+    wait_until("it has written all", lambda: lab.verb("logs", "--stderr", arn, "--dir", lab.directory).stdout)
     for name in lab.managers():
         said = lab.verb("logs", arn, "--dir", lab.directory / name)
         assert (said.returncode, said.stdout) == (0, "first\nsecond\n"), said
@@ -39,7 +40,7 @@ def test_logs_are_told_by_every_manager_also_after_the_end(lab):
         assert following.readline() == "second\n"
         lab.client().stop_task(task=arn)
         assert following.read() == ""
-    wait_until("its worker has put it away", lambda: list(lab.directory.glob(f"w*/ended/{task}")), 20)
+    wait_until("its worker has put it away", lambda: list(lab.directory.glob(f"w*/ended/{task}")))
     assert lab.verb("logs", task, "--tail", "1", "--dir", lab.directory).stdout == "second\n"
     unknown = lab.verb("logs", "nothing", "--dir", lab.directory)
     assert unknown.returncode == 1 and "there is no task nothing" in unknown.stderr
@@ -60,13 +61,13 @@ def test_logs_of_a_service_are_those_of_all_its_tasks(lab):
         assert done.returncode == 0, done
         return done.stdout.splitlines(), done.stderr
     roll_out("echo well; echo wrong >&2; exec sleep 1000", ecs.create_service, serviceName="many", desiredCount=5)
-    wait_until("they run", lambda: ecs.describe_services(services=["many"])["services"][0]["runningCount"] == 5, 20)
+    wait_until("they run", lambda: ecs.describe_services(services=["many"])["services"][0]["runningCount"] == 5)
     tasks = [arn.rsplit("/", 1)[1][:20] for arn in ecs.list_tasks(serviceName="many")["taskArns"]]
-    wait_until("all have spoken", lambda: len(said()[0]) == 10, 10)
+    wait_until("all have spoken", lambda: len(said()[0]) == 10)
     assert sorted(said()[0]) == sorted(f"{task} | {word}" for task in tasks for word in ("well", "wrong"))
     assert said("--stderr", "--tail", "1") == ([f"{line.split()[0]} | wrong" for line in said("--stderr")[0]], "")
     roll_out("echo no such table >&2; exit 3", ecs.update_service, service="many")
-    hint = wait_until("it says what fails", lambda: said()[1], 20)
+    hint = wait_until("it says what fails", lambda: said()[1])
     assert "failed lately" in hint and "no such table" in hint and hint.count("\n") == 1, hint
     assert lab.verb("logs", *hint.split("cais logs ")[-1].split()).stdout == "no such table\n", "as it says"
     ecs.delete_service(service="many", force=True)
@@ -96,7 +97,7 @@ def test_who_follows_misses_nothing_when_managers_and_agents_change(lab):
         go_on(100)
         lab.client().stop_task(task=task)
         following.stdout.read()
-        assert following.wait(20) == 0
+        assert following.wait(HANG_S) == 0
 
 
 SLEEPER = {"name": "sleeper", "image": "any", "memory": 32, "environment": [{"name": "HUE", "value": "blue"}],
@@ -120,17 +121,17 @@ class Terminal:
     def type(self, text):
         os.write(self.ours, text.encode())
 
-    def until(self, text, bound=20):
+    def until(self, text):
         """Read on until it shows a text."""
-        deadline = time.monotonic() + bound
+        deadline = time.monotonic() + HANG_S
         while text not in self.seen:
             ready, _, _ = select.select([self.ours], [], [], deadline - time.monotonic())
-            assert ready, f"not within {bound} s: {text!r}; seen: {self.seen!r}"
+            assert ready, f"not within {HANG_S} s: {text!r}; seen: {self.seen!r}"
             self.seen += os.read(self.ours, 4096).decode()
         self.seen = self.seen.partition(text)[2]
 
     def end(self):
-        code = self.process.wait(20)
+        code = self.process.wait(HANG_S)
         os.close(self.ours)
         return code
 
@@ -143,10 +144,10 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     said = lab.verb(*beside, "sh", "-c", "echo well >/dev/stdout; echo wrong >/dev/stderr")
     assert (said.returncode, said.stdout, said.stderr) == (0, "well\n", "wrong\n"), "scripts write so"
     piped = subprocess.run([str(w) for w in (CAIS, *beside, "wc", "-c")], input=b"x" * 300000, capture_output=True,
-                           timeout=60, check=True)
+                           timeout=HANG_S, check=True)
     assert piped.stdout.strip() == b"300000"
     more = subprocess.run([str(w) for w in (CAIS, *beside, "sed", f"s/.*/{'x' * 99}/")], input=b"1\n" * 100000,
-                          capture_output=True, timeout=60, check=True)
+                          capture_output=True, timeout=HANG_S, check=True)
     assert len(more.stdout) == 100 * 100000, "it writes much more than it reads"
     shell = Terminal(CAIS, *beside, "sh")
     shell.type("stty size; tty\n")
@@ -157,7 +158,7 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     shell.until("44 88\r\n")  # What is typed has a quotation mark there.
     nap = f"sleep 1000.{os.getpid()}"
     shell.type(nap + "\n")
-    wait_until("it sleeps", lambda: processes_naming(nap), 20)
+    wait_until("it sleeps", lambda: processes_naming(nap))
     shell.type("\x03")
     shell.until("^C")
     shell.type("echo $((6 * 7))\nexit 3\n")
@@ -167,10 +168,10 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     def measured():
         said = lab.verb("top", "--json", "sleeper", "--dir", lab.directory)
         return said.returncode == 0 and json.loads(said.stdout)["tasks"]
-    line, = wait_until("what it uses is known", measured, 15)
+    line, = wait_until("what it uses is known", measured)
     assert line["task"] == task.rsplit("/", 1)[1] and line["group"] == "family:sleeper" and line["memoryBytes"] > 0
     lab.client().stop_task(task=task)
-    wait_until("it is over", lambda: lab.verb(*beside, "true").returncode == 1, 20)
+    wait_until("it is over", lambda: lab.verb(*beside, "true").returncode == 1)
     assert "does not run" in lab.verb(*beside, "true").stderr
 
 
@@ -195,7 +196,7 @@ def test_a_command_goes_on_when_managers_and_agents_change(lab):
             assert [beside.stdout.readline() for _ in range(100)] == ["got before\n"] * 50 + ["got after\n"] * 50
             assert talk(range(100))
         beside.stdin.close()
-        assert (beside.stdout.read(), beside.wait(20)) == ("end\n", 5)
+        assert (beside.stdout.read(), beside.wait(HANG_S)) == ("end\n", 5)
 
 
 def test_a_task_asks_about_itself_and_protects_itself(lab):
@@ -203,7 +204,7 @@ def test_a_task_asks_about_itself_and_protects_itself(lab):
     ecs.create_cluster()
     ecs.register_task_definition(family="self", containerDefinitions=[SLEEPER])
     ecs.create_service(serviceName="self", taskDefinition="self", desiredCount=1, tags=[{"key": "cost", "value": "ours"}], propagateTags="SERVICE")
-    wait_until("it runs", lambda: ecs.describe_services(services=["self"])["services"][0]["runningCount"] == 1, 20)
+    wait_until("it runs", lambda: ecs.describe_services(services=["self"])["services"][0]["runningCount"] == 1)
     told = lab.verb("exec", "--dir", lab.directory, "self", "sh", "-c",
                     "echo $ECS_CONTAINER_METADATA_URI_V4; echo $ECS_AGENT_URI")
     assert told.returncode == 0, told
@@ -211,7 +212,7 @@ def test_a_task_asks_about_itself_and_protects_itself(lab):
 
     def ask(url, body=None):
         request = urllib.request.Request(url, json.dumps(body).encode() if body else None, method="PUT" if body else "GET")
-        with urllib.request.urlopen(request, timeout=10) as answer:
+        with urllib.request.urlopen(request, timeout=HANG_S) as answer:
             return json.load(answer)
     task = ask(metadata + "/task")
     assert (task["Family"], task["ServiceName"], task["Containers"][0]["Name"]) == ("self", "self", "sleeper")

@@ -13,7 +13,6 @@ PARAMETER = "parameter-that-nobody-may-read"
 VARIABLE = "variable-of-a-task-definition"
 LATER = "put-while-it-was-enciphered"
 THREE = ("m1", "m2", "m3")
-BOUND_S = 30
 
 
 @pytest.fixture
@@ -57,7 +56,7 @@ def restart(cluster, name, *more):
     """One after the other: the others serve."""
     cluster.stop(name)
     cluster.start(name, "--manager-lost-ms", 60000, *more)
-    harness.wait_until(f"{name} is up again", lambda: cluster.quiet(name).get("serves"), BOUND_S)
+    harness.wait_until(f"{name} is up again", lambda: cluster.quiet(name).get("serves"))
 
 
 class Caller(threading.Thread):
@@ -74,7 +73,7 @@ class Caller(threading.Thread):
         while not self.ended.is_set():
             name = f"busy-{self.calls}"
             try:
-                harness.wait_until("somebody answers", lambda name=name: self.ask(name), 10, every=0.02)
+                harness.wait_until("somebody answers", lambda name=name: self.ask(name), every=0.02)
             except AssertionError as error:
                 self.lost.append(str(error))
             self.calls += 1
@@ -90,7 +89,7 @@ class Caller(threading.Thread):
 
     def end(self):
         self.ended.set()
-        self.join(BOUND_S)
+        self.join(harness.HANG_S)
         assert self.calls > 0 and not self.lost
 
 
@@ -100,7 +99,7 @@ def refused(cluster, name, *more):
         return {each: each.stat().st_mtime_ns for each in (cluster.path / name).rglob("*") if each.name != "lock.mdb"}
     before = files()
     done = subprocess.run(cluster.words(name, *more), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=BOUND_S)
+                          stderr=subprocess.STDOUT, text=True, timeout=harness.HANG_S)
     assert done.returncode != 0 and files() == before
     return done.stdout
 
@@ -127,7 +126,7 @@ def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     change_now(cluster, second, tmp_path / "backup")
     assert "does not open" in refused_after_stop(cluster, "m3", "--disk-key", first)
     cluster.start("m3", "--disk-key-command", f"cat {second}")
-    harness.wait_until("m3 is up again", lambda: cluster.quiet("m3").get("serves"), BOUND_S)
+    harness.wait_until("m3 is up again", lambda: cluster.quiet("m3").get("serves"))
     assert not found_in(cluster.path, [*texts, LATER])
 
     for name in THREE:
@@ -148,7 +147,7 @@ def change_now(cluster, key, backup):
     for name in THREE:
         cluster.children[name].send_signal(signal.SIGHUP)
     for name in THREE:
-        harness.wait_until("its key is changed", lambda name=name: "disk.key_changed" in cluster.log(name), BOUND_S)
+        harness.wait_until("its key is changed", lambda name=name: "disk.key_changed" in cluster.log(name))
     cluster.verb("m1", "backup", backup)
     checks(0, "index", "backup", "verify", backup, "--disk-key", key)
 
@@ -185,7 +184,7 @@ def test_it_is_enciphered_from_its_first_day(cluster, keys, tmp_path):
     checks(0, "whole", "storage", "check", restored, "--disk-key", key)
     cluster.end()
     cluster.bootstrap("m4", "a")
-    harness.wait_until("m4 leads", lambda: cluster.quiet("m4").get("ready"), BOUND_S)
+    harness.wait_until("m4 leads", lambda: cluster.quiet("m4").get("ready"))
     value = cluster.client("m4", service="secretsmanager").get_secret_value(SecretId="db")["SecretString"]
     assert value == SECRET
     assert not found_in(restored, texts)
@@ -193,7 +192,7 @@ def test_it_is_enciphered_from_its_first_day(cluster, keys, tmp_path):
 
 def checks(status, says, *words):
     done = subprocess.run([str(word) for word in (harness.CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=BOUND_S)
+                          stderr=subprocess.STDOUT, text=True, timeout=harness.HANG_S)
     assert done.returncode == status and says in done.stdout, f"{words}: {done.stdout}"
 
 

@@ -20,7 +20,7 @@ def arn_of(lab, worker):
 
 
 def test_attributes_are_put_and_last(lab):
-    wait_until("the workers are there", lambda: len(listed(lab, "agentConnected == true")) == 3, 20)
+    wait_until("the workers are there", lambda: len(listed(lab, "agentConnected == true")) == 3)
     target = arn_of(lab, "w2")
     answer = lab.aws("put-attributes", "--attributes", f"name=stack,value=production,targetId={target}")
     assert answer["attributes"] == [{"name": "stack", "value": "production", "targetId": target}]
@@ -29,10 +29,10 @@ def test_attributes_are_put_and_last(lab):
     assert listed(lab, "not(attribute:stack == production) && runningTasksCount < 1") == ["w1", "w3"]
 
     lab.cais("kill", "w2")
-    wait_until("the worker is lost", lambda: listed(lab, "agentConnected == false") == ["w2"], 20)
+    wait_until("the worker is lost", lambda: listed(lab, "agentConnected == false") == ["w2"])
     lab.cais("kill", lab.leader())
     lab.cais("start", "w2")
-    wait_until("it is back", lambda: len(listed(lab, "agentConnected == true")) == 3, 30)
+    wait_until("it is back", lambda: len(listed(lab, "agentConnected == true")) == 3)
     stack = lab.aws("list-attributes", "--target-type", "container-instance", "--attribute-name", "stack")
     assert stack["attributes"] == answer["attributes"]
 

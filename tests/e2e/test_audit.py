@@ -96,7 +96,7 @@ def test_each_manager_tells_what_all_have_recorded(lab):
     assert [each["additionalEventData"]["manager"] for each in records] == ["m1", "m2"]
     lab.cais("start", "m3")
     wait_until("it tells again what it has recorded",
-               lambda: audit(lab, "--name", "PutAccountSetting", where="m1") == told["m1"], 20)
+               lambda: audit(lab, "--name", "PutAccountSetting", where="m1") == told["m1"])
 
 
 def test_what_the_operator_orders_is_recorded(lab):
@@ -137,7 +137,7 @@ def test_what_comes_later_is_followed(lab, tmp_path):
         try:
             for name in ("first", "second"):
                 lab.client(service="secretsmanager").create_secret(Name=name, SecretString=SECRET)
-                wait_until("it is told", lambda name=name: f'"Name":"{name}"' in told.read_text(), 10)
+                wait_until("it is told", lambda name=name: f'"Name":"{name}"' in told.read_text())
         finally:
             follower.terminate()
     ids = [json.loads(line)["eventID"] for line in told.read_text().splitlines()]

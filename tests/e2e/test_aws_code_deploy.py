@@ -115,7 +115,7 @@ def test_a_deployment_group_is_found_as_it_was_made(lab, terraform, tmp_path):
     code.create_deployment(
         applicationName="api", deploymentGroupName="api", deploymentConfigName="CodeDeployDefault.ECSAllAtOnce", revision={
             "revisionType": "AppSpecContent", "appSpecContent": {"content": APP_SPEC.replace("<TASK_DEFINITION>", "web:2")}})
-    wait_until("the new tasks have all traffic", lambda: lab.service("api")["taskDefinition"].endswith("web:2"), 60)
+    wait_until("the new tasks have all traffic", lambda: lab.service("api")["taskDefinition"].endswith("web:2"))
     said = terraform("apply", "-auto-approve", "-var=steps=ECSCanary10Percent15Minutes", *given)
     assert "0 added, 1 changed, 0 destroyed" in said, said  # The group: the service is as it was to Terraform.
     terraform("destroy", "-auto-approve", *given)

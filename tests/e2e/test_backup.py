@@ -5,11 +5,12 @@ import subprocess
 import threading
 import time
 
-import botocore.config
 import pytest
 
 import harness
 import managers
+
+pytestmark = pytest.mark.gate
 
 SKIPPED_TERMS = 1 << 20
 
@@ -22,9 +23,7 @@ def cluster(tmp_path):
 
 
 def client(cluster, name):
-    config = botocore.config.Config(retries={"mode": "standard", "total_max_attempts": 5}, read_timeout=10)
-    return harness.session().client(
-        "ecs", endpoint_url=f"http://{cluster.api(name)}", config=config)
+    return harness.client(f"http://{cluster.api(name)}")
 
 
 def clusters(cluster, name):
@@ -33,7 +32,7 @@ def clusters(cluster, name):
 
 def cais(*words, fails=False):
     done = subprocess.run([str(w) for w in (harness.CAIS, *words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=60)
+                          stderr=subprocess.PIPE, text=True, timeout=harness.HANG_S)
     assert (done.returncode != 0) == fails, f"{words}: {done.stdout}{done.stderr}"
     return done.stderr if fails else done.stdout
 
@@ -60,7 +59,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
 
     writer = threading.Thread(target=write)
     writer.start()
-    harness.wait_until("it is busy", lambda: len(acknowledged) >= 10, 20)
+    harness.wait_until("it is busy", lambda: len(acknowledged) >= 10)
     before = set(acknowledged)  # All that was acknowledged before is in it, whichever manager is asked.
     said = backup(cluster, "m3", file)
     stop.set()
@@ -83,9 +82,9 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     assert cluster.status("m4")["term"] > term + SKIPPED_TERMS - 100
     kept = clusters(cluster, "m4")
     assert before <= kept and "after" not in kept
-    harness.wait_until("its token is there", (cluster.path / "m4" / "manager.token").exists, 10)
+    harness.wait_until("its token is there", (cluster.path / "m4" / "manager.token").exists)
     cluster.join("m5", "b", at="m4", token=["--token-file", cluster.path / "m4" / "manager.token"])
-    harness.wait_until("it votes", lambda: cluster.quiet("m5").get("member") in ("standby", "voter"), 20)
+    harness.wait_until("it votes", lambda: cluster.quiet("m5").get("member") in ("standby", "voter"))
     client(cluster, "m5").create_cluster(clusterName="new")
     cluster.kill("m4")  # Restarted, it is like any other.
     cluster.again("m4")
@@ -95,14 +94,13 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
 
 def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
     """One worker finds the new manager at once, the other long after a worker counts as lost."""
-    cluster.more = ["--worker-lost-ms", 1000]
     cluster.bootstrap()
-    harness.wait_until("there is a token to join by", cluster.token_file().exists, 10)
+    harness.wait_until("there is a token to join by", cluster.token_file().exists)
     token = ["--token-file", cluster.path / "m1" / "worker.token"]
     for name in ("w7", "w8"):
         cluster.worker(name, *token)
     ecs = client(cluster, "m1")
-    harness.wait_until("both are there", lambda: len(ecs.list_container_instances()["containerInstanceArns"]) == 2, 20)
+    harness.wait_until("both are there", lambda: len(ecs.list_container_instances()["containerInstanceArns"]) == 2)
     ecs.register_task_definition(family="web", containerDefinitions=[{"name": "web", "image": "web", "memory": 16}])
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=4)
 
@@ -110,7 +108,7 @@ def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
         arns = client(cluster, manager).list_tasks(serviceName="web")["taskArns"]
         tasks = client(cluster, manager).describe_tasks(tasks=arns)["tasks"] if arns else []
         return {task["taskArn"] for task in tasks if task["lastStatus"] == "RUNNING"}
-    harness.wait_until("all run", lambda: len(running("m1")) == 4, 20)
+    harness.wait_until("all run", lambda: len(running("m1")) == 4)
     before = running("m1")
     backup(cluster, "m1", tmp_path / "now.backup")
     cluster.kill("m1")
@@ -118,15 +116,15 @@ def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
     cais("restore", tmp_path / "now.backup", cluster.path / "m2")
     cluster.bootstrap("m2")
     cluster.leader()
-    harness.wait_until("one is back", lambda: cluster.log("w7").count("worker.registered") == 2, 20)
+    harness.wait_until("one is back", lambda: cluster.log("w7").count("worker.registered") == 2)
     since = time.monotonic()
 
     def all_are_kept():
         assert running("m2") == before
-        return time.monotonic() > since + 3
-    harness.wait_until("the other one would have been given up", all_are_kept, 20)
+        return time.monotonic() > since + 2 * harness.WORKER_LOST_MS / 1000
+    harness.wait_until("the other one would have been given up", all_are_kept)
     cluster.worker("w8", *token)
-    harness.wait_until("the other is back", lambda: cluster.log("w8").count("worker.registered") == 2, 20)
+    harness.wait_until("the other is back", lambda: cluster.log("w8").count("worker.registered") == 2)
     assert running("m2") == before
 
 
@@ -134,13 +132,13 @@ def test_a_restored_cluster_may_trust_nobody_who_could_read_the_backup(cluster, 
     cluster.bootstrap()
     cluster.leader()
     client(cluster, "m1").create_cluster(clusterName="kept")
-    old = cluster.token_file().read_text().strip()
+    old = harness.wait_until("there is a token", cluster.token_file().read_text).strip()
     backup(cluster, "m1", tmp_path / "one.backup")
     cluster.kill("m1")
     cais("restore", tmp_path / "one.backup", cluster.path / "m4")
     cluster.bootstrap("m4", "a", "--new-authority")
     assert cluster.leader() == "m4"
-    harness.wait_until("its token is there", (cluster.path / "m4" / "manager.token").exists, 10)
+    harness.wait_until("its token is there", (cluster.path / "m4" / "manager.token").exists)
     new = (cluster.path / "m4" / "manager.token").read_text().strip()
     assert new.split("-")[2] != old.split("-")[2]
     cluster.join("m5", "b", at="m4", token=["--token", old])  # Of the old authority.

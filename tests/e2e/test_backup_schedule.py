@@ -42,11 +42,11 @@ def server(tmp_path):
              "--key", tmp_path / "host", "--authorized-keys", tmp_path / "client.pub", "--dir-cache-time", "0s"],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
     try:
-        wait_until("it listens", lambda: "listening on" in (tmp_path / "sftp.log").read_text(), 20)
+        wait_until("it listens", lambda: "listening on" in (tmp_path / "sftp.log").read_text())
         yield child
     finally:
         child.kill()
-        child.wait(30)
+        child.wait(harness.HANG_S)
 
 
 def listed(cluster, name):
@@ -77,7 +77,7 @@ def lead(cluster, name):
     def leads():
         cluster.verb(name, "managers", "transfer", name, check=False)
         return cluster.status(name)["ready"]
-    wait_until(f"{name} leads", leads, 20)
+    wait_until(f"{name} leads", leads)
 
 
 def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
@@ -91,7 +91,7 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
     cluster.client("m1").create_cluster(clusterName="kept")
 
     # The target is not mounted. Backups are made all the same, and every manager tells.
-    wait_until("a copy has failed", lambda: exposed(cluster.api("m3"))["cais_backup_copy_failing"], 20)
+    wait_until("a copy has failed", lambda: exposed(cluster.api("m3"))["cais_backup_copy_failing"])
     assert "The last copy failed on m1" in cluster.verb("m2", "backups")
     assert exposed(cluster.api("m2"))["cais_backup_last_success_timestamp_seconds"] > 0
     assert "backup.copies_plain" in cluster.log("m3") and "backup.copies_plain" not in cluster.log("m1")
@@ -100,25 +100,25 @@ def test_one_backup_for_each_due_time_whoever_leads(cluster, tmp_path):
     lead(cluster, "m2")
     far.mkdir()
     (far / "monday.backup").write_text("somebody else's")
-    wait_until("the newest is copied", lambda: "copy" in listed(cluster, "m2").get("backups", [{}])[0], 40)
+    wait_until("the newest is copied", lambda: "copy" in listed(cluster, "m2").get("backups", [{}])[0])
 
     # A leader is held up in the midst of a backup, by a key that comes through a pipe. The next one is faster.
     os.mkfifo(tmp_path / "pipe", 0o600)
     (tmp_path / "pipe").rename(key)
     lead(cluster, "m1")
-    with open(wait_until("m1 reads its key", lambda: os.open(key, os.O_WRONLY | os.O_NONBLOCK), 20), "w") as pipe:
+    with open(wait_until("m1 reads its key", lambda: os.open(key, os.O_WRONLY | os.O_NONBLOCK)), "w") as pipe:
         lead(cluster, "m3")
-        first = wait_until("m3 has made one", lambda: made_by(cluster, "m3"), 20)[0]
+        first = wait_until("m3 has made one", lambda: made_by(cluster, "m3"))[0]
         pipe.write("a passphrase of m1")
-    second = wait_until("m1 gives way", lambda: re.search(r"backup.superseded name=(\S+)", cluster.log("m1")), 20)[1]
-    wait_until("its file is gone", lambda: second not in files(tmp_path / "m1" / "backups"), 20)
+    second = wait_until("m1 gives way", lambda: re.search(r"backup.superseded name=(\S+)", cluster.log("m1")))[1]
+    wait_until("its file is gone", lambda: second not in files(tmp_path / "m1" / "backups"))
 
     def old_ones_have_gone():
         backups = listed(cluster, "m2").get("backups", [])
         assert len({each["dueAt"] for each in backups}) == len(backups)
         return [each["manager"] for each in backups if "copy" in each] == ["m3", "m3"] and first not in files(
             tmp_path / "m3" / "backups") and backups[0]
-    newest = wait_until("m3 goes on", old_ones_have_gone, 30)
+    newest = wait_until("m3 goes on", old_ones_have_gone)
     assert newest["directory"] == str(tmp_path / "m3" / "backups") and not newest["enciphered"]
     for name in ("m3", "m2", "m1"):
         cluster.kill(name)
@@ -144,9 +144,9 @@ def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, serv
     cluster.bootstrap("m1", "a", "--backup-copy-timeout", "1s")
     cluster.leader()
     cluster.client("m1").create_cluster(clusterName="a-name-that-nobody-may-read")
-    failure = wait_until("it is told", lambda: listed(cluster, "m1").get("copyFailure"), 20)
+    failure = wait_until("it is told", lambda: listed(cluster, "m1").get("copyFailure"))
     assert failure["reason"] == "rclone: not done after 1000 ms" and failure["manager"] == "m1"
-    wait_until("backups go on", lambda: len(made_by(cluster, "m1")) > 1, 20)
+    wait_until("backups go on", lambda: len(made_by(cluster, "m1")) > 1)
     cluster.stop("m1")
 
     server.send_signal(signal.SIGCONT)
@@ -158,7 +158,7 @@ def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, serv
     def fetch_copy():
         copies = [each for each in listed(cluster, "m1").get("backups", []) if "copy" in each]
         return copies and shutil.copy(far / copies[0]["name"], fetched) and copies[0]
-    copied = wait_until("one is copied, though the next are made meanwhile", fetch_copy, 40)
+    copied = wait_until("one is copied, though the next are made meanwhile", fetch_copy)
     assert "copyFailure" not in listed(cluster, "m1")
     cluster.stop("m1")
     shutil.rmtree(tmp_path / "m1")
@@ -173,7 +173,7 @@ def test_what_cannot_work_is_told(cluster, tmp_path):
     assert cluster.wait_end("m1") != 0 and "--backup-key: " in cluster.log("m1")
     (tmp_path / "taken").touch()
     cluster.bootstrap("m1", "a", "--backup-schedule", "1s", "--backup-dir", tmp_path / "taken")
-    failure = wait_until("it is told", lambda: listed(cluster, "m1").get("failure"), 20)
+    failure = wait_until("it is told", lambda: listed(cluster, "m1").get("failure"))
     assert str(tmp_path / "taken") in failure["reason"] and exposed(cluster.api("m1"))["cais_backup_failing"] == 1
     cluster.stop("m1")
     cluster.more = ["--backup-schedule", "off"]  # No attempt would ever end the alert.
@@ -184,7 +184,7 @@ def test_what_cannot_work_is_told(cluster, tmp_path):
     cluster.more = []
     cluster.again("m1")
     cluster.leader()
-    wait_until("the first backup, which had failed, is made up for", lambda: made_by(cluster, "m1"), 20)
+    wait_until("the first backup, which had failed, is made up for", lambda: made_by(cluster, "m1"))
     assert "The schedule is 12h, and keeps 5; the next is due at " in cluster.verb("m1", "backups")
     with contextlib.chdir(cluster.path):
         cluster.verb("m1", "backup", "list")  # As in 0.1.0, that word names a file.

@@ -166,7 +166,7 @@ def test_a_command_that_does_not_exist(lab):
     def stopped():
         task = ecs.describe_tasks(tasks=[arn])["tasks"][0]
         return task if task["lastStatus"] == "STOPPED" else None
-    task = wait_until("the task is STOPPED", stopped, 15)
+    task = wait_until("the task is STOPPED", stopped)
     assert "/no/such/command" in task["stoppedReason"]
     assert task["stopCode"] == "TaskFailedToStart"
 
@@ -184,10 +184,10 @@ def test_a_service_whose_command_does_not_exist_backs_off(lab):
     def told():
         events = lab.service("absent")["events"]
         return events if any("unable to consistently start tasks" in e["message"] for e in events) else None
-    events = wait_until("the service says that it cannot", told, 30)
+    events = wait_until("the service says that it cannot", told)
     assert any("failed to start" in e["message"] and "/no/such/command" in e["message"] for e in events)
     # Without a pause it would have tried some hundred times by then.
-    wait_until("it pauses", lambda: longest_pause_between_starts(lab.service("absent")["events"]) > 1.5, 60)
+    wait_until("it pauses", lambda: longest_pause_between_starts(lab.service("absent")["events"]) > 1.5)
     assert 3 <= lab.service("absent")["deployments"][0]["failedTasks"] < 20
     ecs.delete_service(service="absent", force=True)
 
@@ -202,7 +202,7 @@ def test_a_task_too_large_for_any_worker(lab):
     ecs.create_service(serviceName="large", taskDefinition="large", desiredCount=1)
     wanted = "was unable to place a task because no container instance met all of its requirements"
     said = wait_until("an event says why", lambda: [
-        e["message"] for e in lab.service("large")["events"] if wanted in e["message"]], 20)
+        e["message"] for e in lab.service("large")["events"] if wanted in e["message"]])
     assert said[0].startswith("(service large) ")
     assert lab.service("large")["runningCount"] == 0
     ecs.delete_service(service="large", force=True)

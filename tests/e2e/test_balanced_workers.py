@@ -19,8 +19,8 @@ def test_workers_that_fail_every_task_are_avoided(lab):
 
     # Both workers of the zone, one after the other.
     said = lambda: [event for event in lab.service("picky")["events"] if " avoids (container-instance " in event["message"]]
-    wait_until("the service says so of two", lambda: len(said()) == 2, 40)
-    wait_until("all run elsewhere", lambda: sum(lab.zones(lab.tasks(service="picky"))) == 3, 20)
+    wait_until("the service says so of two", lambda: len(said()) == 2)
+    wait_until("all run elsewhere", lambda: sum(lab.zones(lab.tasks(service="picky"))) == 3)
     assert lab.zones(lab.tasks(service="picky"))[0] == 0
     ecs.delete_service(service="picky", force=True)
 
@@ -29,7 +29,7 @@ def test_a_worker_that_returns_gets_its_share(lab):
     victim = worker_of(lab, lab.web(6)[0])
     by_worker = lambda: sorted(Counter(task.worker for task in lab.wait_serving(6, zones=(2, 2, 2))).values())
     lab.cais("kill", victim)
-    wait_until("its tasks are replaced", lambda: by_worker() == [1, 1, 1, 1, 2], 20)
+    wait_until("its tasks are replaced", lambda: by_worker() == [1, 1, 1, 1, 2])
     lab.cais("start", victim)
     lab.aws("tag-resource", "--resource-arn", lab.service()["serviceArn"], "--tags", "key=cais:rebalance,value=on")
-    wait_until("it has one again", lambda: by_worker() == [1] * 6, 40)
+    wait_until("it has one again", lambda: by_worker() == [1] * 6)

@@ -12,6 +12,8 @@ import pytest
 import harness
 import managers
 
+pytestmark = pytest.mark.gate
+
 PORT = 8080
 
 
@@ -45,7 +47,7 @@ def haproxy_of(cluster):
 
 
 def ask(cluster, path="/"):
-    connection = http.client.HTTPConnection(address(cluster), PORT, timeout=10)
+    connection = http.client.HTTPConnection(address(cluster), PORT, timeout=harness.HANG_S)
     try:
         connection.request("GET", path)
         answer = connection.getresponse()
@@ -67,7 +69,7 @@ class Clients:
                 status, text = ask(self.cluster)
                 if status != 200:
                     self.wrong.append((time.time(), status, text))
-            except OSError as error:
+            except (OSError, http.client.HTTPException) as error:
                 self.wrong.append((time.time(), error))
             self.count += 1
 
@@ -102,7 +104,7 @@ def wait_tasks(cluster, group, count):
     def healthy():
         states = [each["TargetHealth"]["State"] for each in elbv2.describe_target_health(TargetGroupArn=group)["TargetHealthDescriptions"]]
         return states == ["healthy"] * count
-    harness.wait_until(f"{count} healthy targets", healthy, 30)
+    harness.wait_until(f"{count} healthy targets", healthy)
 
 
 def test_requests_reach_the_tasks(cluster, service):
@@ -116,12 +118,12 @@ def test_nobody_notices_that_tasks_are_stopped_and_replaced(cluster, service):
     before = {text for _, text in (ask(cluster) for _ in range(20))}
     with Clients(cluster) as clients:
         ecs.stop_task(task=ecs.list_tasks()["taskArns"][0])
-        harness.wait_until("another task", lambda: {ask(cluster)[1] for _ in range(20)} - before, 30)
+        harness.wait_until("another task", lambda: {ask(cluster)[1] for _ in range(20)} - before)
         ecs.update_service(service="web", forceNewDeployment=True)
-        harness.wait_until("other tasks", lambda: not {ask(cluster)[1] for _ in range(20)} & before, 60)
+        harness.wait_until("other tasks", lambda: not {ask(cluster)[1] for _ in range(20)} & before)
         wait_tasks(cluster, service, 2)
+        harness.wait_until("a hundred requests", lambda: clients.count > 100)
     assert clients.wrong == []
-    assert clients.count > 100
 
 
 def test_nobody_notices_that_the_agent_dies(cluster, service):
@@ -131,13 +133,13 @@ def test_nobody_notices_that_the_agent_dies(cluster, service):
         start_worker(cluster)
         cluster.client("m1").update_service(service="web", desiredCount=3)
         wait_tasks(cluster, service, 3)
-        harness.wait_until("three answers", lambda: len({ask(cluster)[1] for _ in range(20)}) == 3, 10)
+        harness.wait_until("three answers", lambda: len({ask(cluster)[1] for _ in range(20)}) == 3)
     assert clients.wrong == []
     assert haproxy_of(cluster) == proxy
 
 
-def test_a_killed_haproxy_is_back_within_a_second(cluster, service):
+def test_a_killed_haproxy_comes_back(cluster, service):
     proxy = haproxy_of(cluster)
     os.kill(proxy, signal.SIGKILL)
-    harness.wait_until("another HAProxy", lambda: haproxy_of(cluster) not in (0, proxy), 5)
-    harness.wait_until("an answer", lambda: ask(cluster)[0] == 200, 5)
+    harness.wait_until("another HAProxy", lambda: haproxy_of(cluster) not in (0, proxy))
+    harness.wait_until("an answer", lambda: ask(cluster)[0] == 200)

@@ -31,7 +31,7 @@ def test_a_program_is_served_at_one_address(lab, address):
     assert {task.zone for task in lab.tasks(service="hello")} == set(harness.ZONES)
     assert serve(lab, "--port", 8080, "--env", "VERSION=2").stdout.startswith("hello runs 3 times: ")
     wait_until("only the new version answers", lambda: " version 2 " in harness.fetch(address) and
-               not tasks & answering(address), 20)
+               not tasks & answering(address))
 
 
 def test_a_version_that_does_not_start_leaves_the_old_one(lab, address):
@@ -70,7 +70,7 @@ def test_each_port_leads_to_one_service(lab, address):
 
 def test_a_rehearsal_asks_as_clients_do(lab, address, tmp_path):
     """Its tasks answer all the time. What their load balancer says is what counts."""
-    (tmp_path / "calm.lab").write_text("service hello count 3\nwait until hello running 3\nwait 2s\n")
+    (tmp_path / "calm.lab").write_text(harness.without_deadlines("service hello count 3\nwait until hello running 3\nwait 2s\n"))
     elb = lab.client(service="elbv2")
     balancer = elb.describe_load_balancers(Names=["hello"])["LoadBalancers"][0]["LoadBalancerArn"]
     listener = elb.describe_listeners(LoadBalancerArn=balancer)["Listeners"][0]["ListenerArn"]
@@ -80,10 +80,10 @@ def test_a_rehearsal_asks_as_clients_do(lab, address, tmp_path):
     assert "hello answered whenever it was asked" in rehearse()
     rule = elb.create_rule(ListenerArn=listener, Priority=1, Conditions=[{"Field": "path-pattern", "Values": ["*"]}], Actions=[
         {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "503"}}])["Rules"][0]["RuleArn"]
-    wait_until("nobody is let through", lambda: harness.fetch(address) is None, 20)
+    wait_until("nobody is let through", lambda: harness.fetch(address) is None)
     assert "hello answered whenever it was asked" not in rehearse()
     elb.delete_rule(RuleArn=rule)
-    wait_until("it answers again", lambda: len(answering(address)) == 3, 20)
+    wait_until("it answers again", lambda: len(answering(address)) == 3)
 
 
 @pytest.mark.parametrize("event", [balanced.deploy, balanced.scale, balanced.stop_task, balanced.drain_worker,
@@ -108,8 +108,8 @@ def test_its_name_stands_for_the_nodes_that_live(lab, address):
     assert left < all_of_them
     assert all("task " in harness.fetch((host, address[1])) for host in left)
     lab.cais("restore-zone", zone)
-    wait_until("it is back", lambda: nodes(lab) == all_of_them, 20)
-    wait_until("and serves", lambda: all(harness.fetch((host, address[1])) for host in all_of_them), 20)
+    wait_until("it is back", lambda: nodes(lab) == all_of_them)
+    wait_until("and serves", lambda: all(harness.fetch((host, address[1])) for host in all_of_them))
 
 
 def haproxies(lab):
@@ -124,7 +124,7 @@ def test_a_killed_haproxy_comes_back(lab, address):
     for pid in before:
         with contextlib.suppress(ProcessLookupError):  # A worker may have ended with its master.
             os.kill(pid, signal.SIGKILL)
-    wait_until("all nodes serve again", lambda: all(harness.fetch((host, address[1])) for host in nodes(lab)), 20)
+    wait_until("all nodes serve again", lambda: all(harness.fetch((host, address[1])) for host in nodes(lab)))
     assert not set(before) & set(haproxies(lab))
     assert complete(lab, 3) == answering(address)
 

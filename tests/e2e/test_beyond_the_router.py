@@ -57,7 +57,7 @@ def world(tmp_path_factory):
                 {"name": "web", "image": image, "memory": 64, "command": ["sh", "-c", SERVE], "stopTimeout": 1,
                  "portMappings": [{"containerPort": 80, "hostPort": port}]}])
         ecs.put_cluster_capacity_providers(cluster="default", capacityProviders=["FARGATE"], defaultCapacityProviderStrategy=[])
-        wait_until("c is there", lambda: "FARGATE" in site.verb("workers", "list"), machines.START_S)
+        wait_until("c is there", lambda: "FARGATE" in site.verb("workers", "list"))
 
         def awsvpc(public):
             return {"taskDefinition": "awsvpc", "networkConfiguration": {"awsvpcConfiguration": {
@@ -105,9 +105,9 @@ def test_a_listener_does_not_open_the_port_of_another_program(world):
     for port in (machines.RPC_PORT, 8002):
         elbv2.create_listener(LoadBalancerArn=world.balancer, Protocol="HTTP", Port=port, DefaultActions=[
             {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200", "MessageBody": "here"}}])
-    wait_until("the later one answers", lambda: world.site.fetch(world.on_a, world.a.address, 8002), 20)
+    wait_until("the later one answers", lambda: world.site.fetch(world.on_a, world.a.address, 8002))
     with machines.inside(world.site.network(world.on_a)), pytest.raises(ConnectionRefusedError):
-        socket.create_connection((world.a.address, machines.RPC_PORT), 5 * harness.PATIENCE)
+        socket.create_connection((world.a.address, machines.RPC_PORT), harness.HANG_S)
 
 
 def test_a_load_balancer_reaches_a_published_port(world):
@@ -136,14 +136,17 @@ def test_a_public_address_is_reached_from_other_machines(world, name):
 
 def test_a_machine_reaches_a_task_from_its_own_address(world):
     with machines.inside(world.a.network()):
-        socket.create_connection((address_of(world.pooled), 80), 5 * harness.PATIENCE, (world.a.address, 0)).close()
+        socket.create_connection((address_of(world.pooled), 80), harness.HANG_S, (world.a.address, 0)).close()
 
 
 def test_flushed_rules_come_back(world):
     def tables(machine):
         return sorted(machine.run("nft", "list", "tables").stdout.splitlines())
     before = tables(world.d)
-    world.d.run("nft", "flush", "ruleset")
-    wait_until("all tables are back", lambda: tables(world.d) == before, 5)
+
+    def flush():
+        world.d.run("nft", "flush", "ruleset")
+        wait_until("all tables are back", lambda: tables(world.d) == before)
+    machines.without_periodic_check(flush)
     await_answer(world.bridged, lambda: harness.fetch((world.b.address, 8001)))
     assert world.site.fetch(world.c, world.d.address, PUBLISHED, timeout=0.5) is None

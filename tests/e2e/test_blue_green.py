@@ -1,7 +1,13 @@
 """Deployments that shift traffic, as JSON over HTTP: Debian's clients are older than these strategies."""
 import json
 
+import pytest
+
 from harness import SAMPLE, TARGET, wait_until
+
+pytestmark = pytest.mark.gate
+
+LAB = ("--workers", "6")
 
 
 def call(lab, action, **request):
@@ -23,11 +29,11 @@ def wait_paused(lab, stage, service="web"):
         now = newest(lab, service)
         waits = [h for h in now.get("lifecycleHookDetails", []) if h["status"] == "AWAITING_ACTION"]
         return now if now["lifecycleStage"] == stage and waits else None
-    return wait_until(f"a pause at {stage}", paused, 60)
+    return wait_until(f"a pause at {stage}", paused)
 
 
 def wait_status(lab, status, service="web"):
-    return wait_until(status, lambda: (now := newest(lab, service))["status"] == status and now, 60)
+    return wait_until(status, lambda: (now := newest(lab, service))["status"] == status and now)
 
 
 def go_on(lab, paused):
@@ -84,10 +90,10 @@ def test_all_at_once_step_by_step_and_back(lab):
         "linearConfiguration": {"stepPercent": 40, "stepBakeTimeInMinutes": 0}})
     for share in (0.0, 40.0):
         paused = wait_until(f"a pause at {share} %", lambda: (
-            now := wait_paused(lab, "PRE_PRODUCTION_TRAFFIC_SHIFT")) and traffic(now)[0][0] == share and now, 30)
+            now := wait_paused(lab, "PRE_PRODUCTION_TRAFFIC_SHIFT")) and traffic(now)[0][0] == share and now)
         assert traffic(paused)[1][0] == 100.0 - share
         go_on(lab, paused)
-    wait_until("80 %", lambda: traffic(newest(lab))[0][0] == 80.0, 30)
+    wait_until("80 %", lambda: traffic(newest(lab))[0][0] == 80.0)
     call(lab, "StopServiceDeployment", serviceDeploymentArn=paused["serviceDeploymentArn"])
     gone_back = wait_status(lab, "ROLLBACK_SUCCESSFUL")
     assert traffic(gone_back) == [(0.0, 0.0), (100.0, 100.0)]

@@ -2,7 +2,7 @@
 import json
 import urllib.request
 
-from harness import SAMPLE, wait_until
+from harness import HANG_S, SAMPLE, wait_until
 
 LAB = ("--workers", "9", "--capacity-providers", "FARGATE,FARGATE_SPOT,machines", "--spare-workers", "0")
 SPOT = {"us-east-1a": "w4", "us-east-1b": "w2", "us-east-1c": "w9"}  # Each zone has one worker of each pool.
@@ -16,7 +16,7 @@ def providers(lab, service):
 
 def reservation(lab, provider):
     """The leader's CapacityProviderReservation."""
-    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=5) as answer:
+    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=HANG_S) as answer:
         line = f'cais_capacity_provider_reservation{{cluster="default",capacity_provider="{provider}"}} '
         return next((float(t[len(line):]) for t in answer.read().decode().splitlines() if t.startswith(line)), None)
 
@@ -37,20 +37,20 @@ def test_capacity_providers(lab):
     lab.aws("create-service", "--service-name", "web", "--task-definition", definition["family"], "--desired-count", "5",
             "--capacity-provider-strategy", "capacityProvider=FARGATE,base=1,weight=1",
             "capacityProvider=FARGATE_SPOT,weight=3")
-    lab.aws("wait", "services-stable", "--services", "web")
+    lab.aws_wait("services-stable", services=["web"])
     assert providers(lab, "web") == {"FARGATE": 2, "FARGATE_SPOT": 3}
     assert all(task.worker is None and task.answers() for task in lab.tasks())
     lab.aws("update-service", "--service", "web", "--desired-count", "9")
-    wait_until("the weights hold", lambda: providers(lab, "web") == {"FARGATE": 3, "FARGATE_SPOT": 6}, 20)
+    wait_until("the weights hold", lambda: providers(lab, "web") == {"FARGATE": 3, "FARGATE_SPOT": 6})
     lab.aws("update-service", "--service", "web", "--desired-count", "1")
-    wait_until("the base is what stays", lambda: providers(lab, "web") == {"FARGATE": 1}, 20)
+    wait_until("the base is what stays", lambda: providers(lab, "web") == {"FARGATE": 1})
 
     answer = lab.aws("run-task", "--task-definition", definition["family"], "--capacity-provider-strategy",
                      "capacityProvider=none,weight=1")
     assert [failure["reason"] for failure in answer["failures"]] == ["EMPTY CAPACITY PROVIDER"]
     answer = lab.aws("run-task", "--task-definition", definition["family"])  # By the cluster's default.
     assert answer["tasks"][0]["capacityProviderName"] == "own"
-    wait_until("one of its three machines is in use", lambda: reservation(lab, "own") == 33.3333, 40)
+    wait_until("one of its three machines is in use", lambda: reservation(lab, "own") == 33.3333)
     answer = lab.aws("run-task", "--task-definition", definition["family"], "--launch-type", "FARGATE")
     assert answer["tasks"][0]["launchType"] == "FARGATE"
 
@@ -59,10 +59,10 @@ def test_a_spot_machine_is_reclaimed(lab):
     spot = "capacityProvider=FARGATE_SPOT,weight=1"
     lab.aws("update-service", "--service", "web", "--desired-count", "3", "--capacity-provider-strategy", spot,
             "--force-new-deployment")
-    wait_until("it is on spot", lambda: providers(lab, "web") == {"FARGATE_SPOT": 3}, 30)
+    wait_until("it is on spot", lambda: providers(lab, "web") == {"FARGATE_SPOT": 3})
     tasks = lab.aws("run-task", "--task-definition", "web", "--count", "3", "--capacity-provider-strategy", spot)["tasks"]
     alone = [task["taskArn"] for task in tasks]
-    lab.aws("wait", "tasks-running", "--tasks", *alone)
+    lab.aws_wait("tasks-running", tasks=alone)
 
     manager = lab.directory / lab.leader()
     machine = SPOT[tasks[0]["availabilityZone"]]
@@ -72,11 +72,11 @@ def test_a_spot_machine_is_reclaimed(lab):
     def interrupted():
         found = lab.client().describe_tasks(tasks=alone)["tasks"]
         return [task for task in found if task["lastStatus"] == "STOPPED"]
-    (stopped,) = wait_until("the notice is over", interrupted, 20)
+    (stopped,) = wait_until("the notice is over", interrupted)
     assert stopped["taskArn"] == alone[0]
     assert stopped["stopCode"] == "SpotInterruption"
     assert stopped["stoppedReason"] == "Your Spot Task was interrupted."
     assert (stopped["stoppingAt"] - stopped["startedAt"]).total_seconds() >= 1
-    wait_until("the service is whole elsewhere", lambda: sum(providers(lab, "web").values()) == 3, 20)
+    wait_until("the service is whole elsewhere", lambda: sum(providers(lab, "web").values()) == 3)
     assert "SpotInterruption" in {task.raw["stopCode"] for task in lab.tasks(desired="STOPPED")}  # Its own, too.
     assert lab.verb("workers", "activate", machine, "--dir", manager).returncode == 0

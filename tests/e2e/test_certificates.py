@@ -35,7 +35,7 @@ def connected(cluster, name):
 
 
 def wait_connected(cluster):
-    harness.wait_until("all links have settled", lambda: all(connected(cluster, name) >= 2 for name in cluster.children), 10)
+    harness.wait_until("all links have settled", lambda: all(connected(cluster, name) >= 2 for name in cluster.children))
 
 
 def renewals(cluster, name):
@@ -47,7 +47,7 @@ class Writer(threading.Thread):
 
     def __init__(self, cluster):
         super().__init__()
-        config = botocore.config.Config(retries={"total_max_attempts": 1}, read_timeout=10)
+        config = botocore.config.Config(retries={"total_max_attempts": 1}, read_timeout=harness.HANG_S)
         session = harness.session()
         self.clients = [session.client("ecs", endpoint_url=f"http://{cluster.api(name)}", config=config)
                         for name in sorted(cluster.children)]
@@ -74,11 +74,11 @@ class Writer(threading.Thread):
 
 def managers_list(cluster, beside):
     words = [str(harness.CAIS), "managers", "list", "--json", "--dir", str(cluster.path / beside)]
-    return json.loads(subprocess.run(words, check=True, stdout=subprocess.PIPE, timeout=20).stdout)["managers"]
+    return json.loads(subprocess.run(words, check=True, stdout=subprocess.PIPE, timeout=harness.HANG_S).stdout)["managers"]
 
 
 def wait_run_out(end):
-    harness.wait_until("what is stored has run out", lambda: time.time() > end + 1, LIFE_S * 2)
+    harness.wait_until("what is stored has run out", lambda: time.time() > end + 1)
 
 
 def stop_until_run_out(cluster, name):
@@ -90,7 +90,7 @@ def stop_until_run_out(cluster, name):
 
 def start_worker(cluster, *more):
     cluster.worker("w9", *more)
-    harness.wait_until("the worker is registered", lambda: "worker.registered" in cluster.log("w9"), 10)
+    harness.wait_until("the worker is registered", lambda: "worker.registered" in cluster.log("w9"))
 
 
 def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
@@ -99,10 +99,10 @@ def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
     wait_connected(cluster)
     before = {name: (cluster.log(name), cluster.status(name)["term"]) for name in cluster.children}
     with Writer(cluster) as writer:
-        harness.wait_until("each was renewed some times", lambda: renewals(cluster, "w9") >= RENEWALS and all(
+        harness.wait_until("each was renewed some times", lambda: writer.failed or writer.written > 20 and renewals(cluster, "w9") >= RENEWALS and all(
             renewals(cluster, name) - before[name][0].count("certificate.renewed") >= RENEWALS
-            for name in cluster.children), LIFE_S * (RENEWALS + 2) * 3)
-    assert writer.failed == [] and writer.written > 20
+            for name in cluster.children))
+    assert writer.failed == []
     for name, (said, term) in before.items():
         new = cluster.log(name)[len(said):]
         assert cluster.status(name)["term"] == term, "no election"
@@ -115,10 +115,10 @@ def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
         cluster.kill(name)
         cluster.again(name)
         cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
-        harness.wait_until("it is heard", lambda: cluster.quiet(name).get("leader", 0) != 0, 20)
+        harness.wait_until("it is heard", lambda: cluster.quiet(name).get("leader", 0) != 0)
     for name in cluster.children:
         harness.wait_until("no draft stays", lambda: {file.name for file in (cluster.path / name / "identity").iterdir()} ==
-                           {"ca.pem", "current.pem"}, 10)
+                           {"ca.pem", "current.pem"})
         assert "identity" not in cluster.log(name)
 
 
@@ -133,7 +133,7 @@ def test_those_of_ten_years_serve_on_and_are_replaced_once_they_are_to_live_for_
         cluster.again(name)
     cluster.leader()
     harness.wait_until("all are replaced", lambda: all(0 < cluster.status(name)["certificate_ends"] < time.time() + 61
-                                                       for name in cluster.children), 40)
+                                                       for name in cluster.children))
     assert all(renewals(cluster, name) == 1 for name in cluster.children)
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
 
@@ -145,7 +145,7 @@ def test_the_list_and_the_status_say_when_each_ends(cluster):
     assert all(now + 500 < end <= now + 600 for end in ends.values())
     for name in cluster.children:  # Whoever is asked: the leader knows.
         harness.wait_until("the leader was told", lambda: {m["name"]: int(m.get("certificateEndsAt", 0))
-                                                           for m in managers_list(cluster, name)} == ends, 10)
+                                                           for m in managers_list(cluster, name)} == ends)
 
 
 def test_a_cluster_that_was_off_for_longer_than_they_live_comes_back_by_itself(cluster):
@@ -170,15 +170,15 @@ def test_one_that_was_off_for_longer_comes_back_too_unless_it_was_removed(cluste
     start_three(cluster)
     stop_until_run_out(cluster, "m3")
     cluster.again("m3")
-    harness.wait_until("it is heard and leads or follows", lambda: cluster.quiet("m3").get("leader", 0) != 0, 30)
+    harness.wait_until("it is heard and leads or follows", lambda: cluster.quiet("m3").get("leader", 0) != 0)
     assert "certificate.expired" in cluster.log("m3")
     assert "certificate has expired" in "".join(map(cluster.log, cluster.children))  # Nobody took it until then.
     stop_until_run_out(cluster, "m3")
     leader = cluster.leader()
     subprocess.run([str(harness.CAIS), "managers", "remove", "m3", "--dir", str(cluster.path / leader)], check=True,
-                   stdout=subprocess.DEVNULL, timeout=20)
+                   stdout=subprocess.DEVNULL, timeout=harness.HANG_S)
     cluster.again("m3")
-    assert cluster.wait_end("m3", 30) != 0
+    assert cluster.wait_end("m3") != 0
     assert "manager.removed" in cluster.log("m3")
 
 
@@ -189,12 +189,12 @@ def test_a_token_of_a_new_authority_takes_a_worker_over(cluster):
     cluster.verb("m1", "backup", cluster.path / "backup")
     cluster.kill("m1")
     subprocess.run([str(harness.CAIS), "restore", str(cluster.path / "backup"), str(cluster.path / "m2")], check=True,
-                   stdout=subprocess.DEVNULL, timeout=20)
+                   stdout=subprocess.DEVNULL, timeout=harness.HANG_S)
     cluster.bootstrap("m2", "a", "--new-authority")
-    harness.wait_until("they do not trust each other", lambda: "worker.untrusted" in cluster.log("w9"), 10)
+    harness.wait_until("they do not trust each other", lambda: "worker.untrusted" in cluster.log("w9"))
     instance = cluster.log("w9").split("instance=")[1].split()[0]
     cluster.kill_worker("w9")
     (cluster.path / "w9.log").write_text("")
-    harness.wait_until("there is a new token", (cluster.path / "m2" / "worker.token").exists, 10)
+    harness.wait_until("there is a new token", (cluster.path / "m2" / "worker.token").exists)
     start_worker(cluster, "--token-file", cluster.path / "m2" / "worker.token")
     assert instance in cluster.log("w9"), "it is the same one"

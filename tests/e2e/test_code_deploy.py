@@ -34,10 +34,10 @@ class Site(Shop):
         super().__init__(lab)
         ecs, self.code = lab.client(), lab.client(service="codedeploy")
         ecs.delete_service(service="web", force=True)
-        wait_until("the first service is gone", lambda: lab.service()["status"] == "INACTIVE", 60)
+        wait_until("the first service is gone", lambda: lab.service()["status"] == "INACTIVE")
         ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=3, deploymentController={"type": "CODE_DEPLOY"},
                            loadBalancers=[{"targetGroupArn": self.groups[0], "containerName": "main", "containerPort": PORT}])
-        wait_until("its tasks answer", lambda: self.versions() == {"1": 100}, 60)
+        wait_until("its tasks answer", lambda: self.versions() == {"1": 100})
         lab.aws("create-application", "--application-name", "shop", "--compute-platform", "ECS", service="deploy")
         lab.aws("create-deployment-group", "--cli-input-json", json.dumps({
             "applicationName": "shop", "deploymentGroupName": "web", "serviceRoleArn": ROLE,
@@ -67,8 +67,8 @@ class Site(Shop):
     def deployment(self, id):
         return self.code.get_deployment(deploymentId=id)["deploymentInfo"]
 
-    def wait(self, id, status, bound=60):
-        return wait_until(f"{id} is {status}", lambda: (now := self.deployment(id))["status"] == status and now, bound)
+    def wait(self, id, status):
+        return wait_until(f"{id} is {status}", lambda: (now := self.deployment(id))["status"] == status and now)
 
     def sets(self):
         """The service's task sets: status, scale, and the version's number."""
@@ -90,7 +90,7 @@ def ecs_deploy(lab, folder, *words):
         "rules": [{"conditions": [], "type": "endpoint", "endpoint": {"url": lab.endpoint, "properties": {}, "headers": {}}}]}))
     done = subprocess.run(
         [harness.AWS, "--endpoint-url", lab.endpoint, "ecs", "deploy", *map(str, words)], stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3 * harness.HANG_S,
         env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab", "AWS_DEFAULT_REGION": harness.REGION,
              "AWS_ENDPOINT_URL": lab.endpoint, "AWS_DATA_PATH": str(folder), "AWS_CONFIG_FILE": "/dev/null",
              "AWS_SHARED_CREDENTIALS_FILE": "/dev/null", "AWS_EC2_METADATA_DISABLED": "true"})
@@ -120,8 +120,8 @@ def test_a_canary_is_stopped_and_taken_back(lab, site):
     with Traffic(site.address) as requests:
         requests.wait_for(100)
         id = site.begin("3", "CodeDeployDefault.ECSCanary10Percent5Minutes")
-        wait_until("the canary has its share", lambda: site.weights() == [100, 900], 60)
-        wait_until("it answers", lambda: "3" in site.versions(), 10)
+        wait_until("the canary has its share", lambda: site.weights() == [100, 900])
+        wait_until("it answers", lambda: "3" in site.versions())
         assert [one[0] for one in site.sets()] == ["PRIMARY", "ACTIVE"]
         target = lab.aws("get-deployment-target", "--deployment-id", id, "--target-id", "default:web", service="deploy")
         shares = {one["taskSetLabel"]: one["trafficWeight"] for one in target["deploymentTarget"]["ecsTarget"]["taskSetsInfo"]}
@@ -132,7 +132,7 @@ def test_a_canary_is_stopped_and_taken_back(lab, site):
         site.only("2")
         assert site.weights() == [0, 100]
         stopped = site.wait(id, "Stopped")
-        rollback = wait_until("it is taken back", lambda: site.deployment(id).get("rollbackInfo"), 10)["rollbackDeploymentId"]
+        rollback = wait_until("it is taken back", lambda: site.deployment(id).get("rollbackInfo"))["rollbackDeploymentId"]
         taken = site.wait(rollback, "Succeeded")
         requests.wait_for(100)
     assert requests.failures == [], f"{len(requests.failures)} of {requests.answered} failed: {requests.failures}"
@@ -143,11 +143,11 @@ def test_a_canary_is_stopped_and_taken_back(lab, site):
 
 def test_without_a_rollback_both_versions_stay(lab, site):
     id = site.begin("5", "CodeDeployDefault.ECSLinear10PercentEvery3Minutes")
-    wait_until("the first step", lambda: site.weights() == [100, 900], 60)
+    wait_until("the first step", lambda: site.weights() == [100, 900])
     site.code.stop_deployment(deploymentId=id)
     assert site.deployment(id)["status"] == "Stopped" and "rollbackInfo" not in site.deployment(id)
     lab.client().update_service(service="web", desiredCount=2)
-    wait_until("both have two tasks", lambda: [one["runningCount"] for one in lab.service()["taskSets"]] == [2, 2], 60)
+    wait_until("both have two tasks", lambda: [one["runningCount"] for one in lab.service()["taskSets"]] == [2, 2])
     assert site.weights() == [100, 900] and set(site.versions(300)) == {"2", "5"}
     next = site.begin("6")
     site.wait(next, "Succeeded")
@@ -158,5 +158,5 @@ def test_what_does_not_start_is_taken_back(site):
     id = site.begin("7", command=["/bin/false"])
     failed = site.wait(id, "Failed")
     assert "tasks failed to start" in failed["errorInformation"]["message"]
-    wait_until("it is taken back", lambda: site.deployment(id).get("rollbackInfo"), 10)
+    wait_until("it is taken back", lambda: site.deployment(id).get("rollbackInfo"))
     site.only("6")

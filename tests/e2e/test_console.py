@@ -55,7 +55,7 @@ def define(ecs, family, *command, memory=16):
 
 def wait_deployed(lab, name):
     harness.wait_until(f"{name} is deployed",
-                       lambda: [each["rolloutState"] for each in lab.service(name)["deployments"]] == ["COMPLETED"], 30)
+                       lambda: [each["rolloutState"] for each in lab.service(name)["deployments"]] == ["COMPLETED"])
 
 
 @pytest.fixture(scope="module")
@@ -177,7 +177,7 @@ def test_a_page_of_another_origin_cannot_press_the_faults(browse, cluster):
     port = harness.free_port()
     with subprocess.Popen(["busybox", "httpd", "-f", "-p", f"127.0.0.1:{port}", "-h", harness.ROOT / "server/console"]) as server:
         try:
-            harness.wait_until("another site answers", lambda: harness.fetch(("127.0.0.1", port)), 10)
+            harness.wait_until("another site answers", lambda: harness.fetch(("127.0.0.1", port)))
             browse("other_origin", cluster.endpoint, elsewhere=f"http://127.0.0.1:{port}/", panel=f"http://127.0.0.1:{cluster.port + 1}")
         finally:
             server.kill()
@@ -206,7 +206,7 @@ def test_the_buttons_work_without_any_manager(browse, cluster):
 
 def test_cost_is_drawn_and_downloaded(browse, cluster):
     harness.wait_until("usage is on record", lambda: any(
-        row["zone"] == "us-east-1b" for row in cluster.post('{"groupBy": ["zone"]}', "Cais.GetCost")[1]["rows"]), 30)
+        row["zone"] == "us-east-1b" for row in cluster.post('{"groupBy": ["zone"]}', "Cais.GetCost")[1]["rows"]))
     sheet = cluster.verb("cost", "--dir", cluster.directory, "--by", "zone", "--csv").stdout
     browse("download_cost", cluster.endpoint, columns=sheet.splitlines()[0])
 
@@ -219,6 +219,6 @@ def test_a_real_manager_asks_for_a_key_and_for_https(browse, tmp_path):
         managers.worker("w1", "--token-file", tmp_path / "m1" / "worker.token")
         keys = [dict(zip(("id", "secret"), re.findall(r"=(\S+)", managers.verb("m1", "keys", "create", *words))))
                 for words in (["bob"], ["board", "--read-only"])]
-        harness.wait_until("there is a backup", lambda: harness.exposed(managers.api("m1")).get("cais_backup_last_success_timestamp_seconds"), 20)
+        harness.wait_until("there is a backup", lambda: harness.exposed(managers.api("m1")).get("cais_backup_last_success_timestamp_seconds"))
         browse("plain_http", f"http://manager.test:{managers.port}")
         browse("sign_in", f"https://manager.test:{managers.port}", key=keys[0], readOnly=keys[1])

@@ -20,7 +20,7 @@ if not (shutil.which("crun") or shutil.which("runc")):
 
 def cais(*words):
     """Exit code, output, errors."""
-    done = subprocess.run([harness.CAIS, *words], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([harness.CAIS, *words], capture_output=True, text=True, timeout=harness.HANG_S)
     return done.returncode, done.stdout.strip(), done.stderr.strip()
 
 
@@ -32,13 +32,13 @@ def tell_worker(directory, *flags):
         [harness.CAIS, "worker", "--runtime", "runc", "--dir", directory, "--name", "w", "--zone", "z", "--address", "127.0.0.1",
          "--managers", "127.0.0.1:1", "--token-file", directory / "none", *flags], stderr=subprocess.PIPE, text=True)
     try:
-        harness.wait_until("the worker has begun", lambda: settings.exists() or worker.poll() is not None, 20)
+        harness.wait_until("the worker has begun", lambda: settings.exists() or worker.poll() is not None)
         if worker.poll() is not None:
             pytest.skip(f"no containers here: {worker.stderr.read()}")
     finally:
         with contextlib.suppress(ProcessLookupError):
             worker.terminate()
-        worker.communicate(timeout=20)
+        worker.communicate(timeout=harness.HANG_S)
 
 
 @pytest.fixture
@@ -114,7 +114,7 @@ def test_a_login_is_needed(directory, tmp_path):
 
         logins = tmp_path / "auth.json"
         subprocess.run(["skopeo", "login", "--authfile", logins, "--tls-verify=false", "-u", "u", "-p", "secret", registry.address],
-                       check=True, capture_output=True, timeout=20)
+                       check=True, capture_output=True, timeout=harness.HANG_S)
         assert list(json.loads(logins.read_text())["auths"]) == [registry.address]
         tell_worker(directory, "--insecure-registry", registry.address, "--registry-auth", logins)
         assert cais("images", "pull", "--dir", directory, name)[0] == 0

@@ -25,7 +25,7 @@ def why_not():
     return container_images.missing()
 
 
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+pytestmark = [pytest.mark.gate, pytest.mark.skipif(why_not() is not None, reason=str(why_not()))]
 
 
 @pytest.fixture(scope="module")
@@ -49,17 +49,17 @@ class Tasks:
 
     def place(self):
         """One more task, once the worker is there to take it."""
-        placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"], 10)
+        placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"])
         return placed[0]["taskArn"]
 
     def look(self, arns):
         return [harness.Task(task) for task in self.ecs.describe_tasks(tasks=arns)["tasks"]]
 
-    def wait(self, arns, status, bound=20):
+    def wait(self, arns, status):
         def there():
             tasks = self.look(arns)
             return tasks if all(task.status == status for task in tasks) else None
-        return wait_until(f"{len(arns)} tasks {status}", there, bound, every=0.02)
+        return wait_until(f"{len(arns)} tasks {status}", there, every=0.05)
 
     def stop(self, arns):
         for arn in arns:
@@ -81,7 +81,7 @@ def test_the_sample_service_serves_from_containers(lab, image):
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=2)
     served = lab.wait_serving(2)
     ecs.update_service(service="web", desiredCount=0)
-    wait_until("the service's tasks are gone", lambda: not lab.tasks(), 20)
+    wait_until("the service's tasks are gone", lambda: not lab.tasks())
     assert len({task.address for task in served}) == 2
 
 
@@ -143,7 +143,7 @@ def test_volumes_of_an_image_are_the_tasks(tasks, lab, tmp_path):
     assert lab.output(task.id, "reader.stdout").split("\n") == [
         "of the image", "more", "/data/named:", "hidden", "last", "", "/other:", "too", ""], task.raw
     assert "Read-only file system" in lab.output(task.id, "writer.stderr")
-    wait_until("they are gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists(), 10)
+    wait_until("they are gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists())
 
 
 def test_containers_of_a_task_share_a_volume_in_memory(tasks, lab, image):
@@ -155,7 +155,7 @@ def test_containers_of_a_task_share_a_volume_in_memory(tasks, lab, image):
     task = tasks.wait([tasks.place()], "STOPPED")[0]
     said = lab.output(task.id, "reader.stdout").split()
     assert said[0] == "there" and said[2] == "1024" and said[-1] == "/v", task.raw
-    wait_until("it is gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists(), 10)
+    wait_until("it is gone with the task", lambda: not (lab.directory / "w1" / "tasks" / task.id / "volumes").exists())
     assert task.id not in pathlib.Path("/proc/self/mountinfo").read_text()
 
 
@@ -181,12 +181,12 @@ def test_a_deployment_runs_one_image(tasks, lab, tmp_path):
     def run(digest, **more):
         ecs.update_service(service="live", **more)
         wait_until(f"both have {digest}", lambda: [
-            task.raw["containers"][0].get("imageDigest") for task in lab.tasks(service="live") if task.status == "RUNNING"] == [digest] * 2, 30)
+            task.raw["containers"][0].get("imageDigest") for task in lab.tasks(service="live") if task.status == "RUNNING"] == [digest] * 2)
         newest = call("ListServiceDeployments", service="live")["serviceDeployments"][0]["targetServiceRevisionArn"]
         revision = call("DescribeServiceRevisions", serviceRevisionArns=[newest])["serviceRevisions"][0]
         assert revision["containerImages"] == [{"containerName": "main", "image": image, "imageDigest": digest}]
     ecs.create_service(serviceName="live", taskDefinition="live", desiredCount=1)
-    wait_until("it runs", lambda: [task.status for task in lab.tasks(service="live")] == ["RUNNING"], 20)
+    wait_until("it runs", lambda: [task.status for task in lab.tasks(service="live")] == ["RUNNING"])
     shutil.rmtree(tmp_path / "live")
     container_images.make_image(tmp_path / "live", {"Env": ["PATH=/bin", "NEXT=1"]})
     run(before, desiredCount=2)
@@ -227,7 +227,7 @@ def test_a_fork_bomb_is_contained(tasks, lab):
     bomb = tasks.run("while sleep 600 & do :; done; exec sleep 600", memory=512)
     task = tasks.wait(bomb, "RUNNING")[0]
     log = lab.directory / "w1" / "tasks" / task.id / "main.stderr.log"
-    wait_until("it cannot fork any more", lambda: "can't fork" in log.read_text(), 60)
+    wait_until("it cannot fork any more", lambda: "can't fork" in log.read_text())
     tasks.wait(tasks.run("exit 0"), "STOPPED")
     tasks.stop(bomb)
 
@@ -235,7 +235,7 @@ def test_a_fork_bomb_is_contained(tasks, lab):
 def test_who_does_not_want_to_stop_is_killed(tasks, lab):
     deaf = tasks.run("trap '' TERM; echo; while :; do sleep 0.1; done", stopTimeout=2)
     task = tasks.wait(deaf, "RUNNING")[0]
-    wait_until("it has set its trap", lambda: lab.output(task.id), 20)
+    wait_until("it has set its trap", lambda: lab.output(task.id))
     task = tasks.stop(deaf)[0]
     assert task.raw["containers"][0]["exitCode"] == 137
     assert (task.raw["stoppedAt"] - task.stopping).total_seconds() >= 2
@@ -250,7 +250,7 @@ def test_lines_are_found_in_the_journal(tasks):
         said = subprocess.run(["journalctl", "--output=json", f"CAIS_TASK_ID={task.id}", *fields], stdout=subprocess.PIPE, text=True, check=True)
         entries = [json.loads(line) for line in said.stdout.splitlines()]
         return {(entry["MESSAGE"], entry["PRIORITY"], entry["SYSLOG_IDENTIFIER"]) for entry in entries}
-    wait_until("both lines are there", lambda: found("CONTAINER_NAME=main") == {("out", "6", "main"), ("err", "3", "main")}, 10)
+    wait_until("both lines are there", lambda: found("CONTAINER_NAME=main") == {("out", "6", "main"), ("err", "3", "main")})
     assert not found("CONTAINER_NAME=other")
 
 
@@ -268,7 +268,7 @@ def test_containers_outlive_their_agent(tasks, lab):
     before = lab.identities(tasks.wait(arns, "RUNNING"))
     lab.cais("kill", "w1")
     lab.cais("start", "w1")
-    wait_until("the agent is back", lambda: lab.workers()["w1"]["state"] == "running", 10)
+    wait_until("the agent is back", lambda: lab.workers()["w1"]["state"] == "running")
     assert lab.identities(tasks.wait(arns, "RUNNING")) == before
     assert tasks.stop(arns)[0].raw["stopCode"] == "UserInitiated"
 
@@ -316,7 +316,7 @@ def test_nothing_is_left_whoever_is_killed(lab, image, shared):
         arns = tasks.run(rng.choice(("exec sleep 600", "exit 0", "sleep 0.1")), count=3)
         ids.update(arn.rsplit("/", 1)[1] for arn in arns)
         for _ in range(2):
-            wait_until("a moment", lambda: rng.random() < 0.2, 5, every=0.01)
+            wait_until("a moment", lambda: rng.random() < 0.2, every=0.01)
             kill_one(lab, rng)
         for arn in arns:
             tasks.ecs.stop_task(task=arn)
@@ -326,4 +326,4 @@ def test_nothing_is_left_whoever_is_killed(lab, image, shared):
 
     for _ in range(int(os.environ.get("CAIS_KILL_ROUNDS", "4"))):
         round_of_kills()
-    wait_until("nothing is left", lambda: not leftovers(lab, ids), 10)
+    wait_until("nothing is left", lambda: not leftovers(lab, ids))

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from harness import PATIENCE, wait_until
+from harness import wait_until
 
 LAB = ("--zones", "1", "--workers", "2", "--capacity-providers", ",FARGATE_SPOT", "--runtime", "process")
 SPOT = [{"capacityProvider": "FARGATE_SPOT", "weight": 1}]
@@ -45,6 +45,8 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     short = ecs.run_task(taskDefinition="short", capacityProviderStrategy=SPOT, networkConfiguration={
         "awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}})["tasks"][0]["taskArn"]
 
+    wait_until("the short one has stopped", lambda: ecs.describe_tasks(tasks=[short])["tasks"][0]["lastStatus"] == "STOPPED")
+    seen_stopped = {short: time.time()}
     assert "cais cost prices set" in cost(lab).stderr
     assert "needs --currency" in cost(lab, "prices", "set", "--vcpu", "1", code=1).stderr
     assert "with a point" in cost(lab, "prices", "set", "--vcpu", "0,04", code=2).stderr
@@ -52,7 +54,7 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     cost(lab, "prices", "set", "--currency", "eur", "--vcpu", "3600", "--gb", "360")  # 1 and 0.1 a second.
     assert "1800" in cost(lab, "prices", "set", "--spot", "--vcpu", "1800").stdout
 
-    advice, = wait_until("there is advice", lambda: report(lab, "advice", "--after", "1s", "--service=-idle").get("advice"), 40)
+    advice, = wait_until("there is advice", lambda: report(lab, "advice", "--after", "1s", "--service=-idle").get("advice"))
     assert (advice["cpu"], advice["advisedCpu"]) == (1024, 128)
     assert 0 < advice["peakMemory"] < advice["advisedMemory"] < 256 and advice["saving"] > 0
     assert "would have saved" in cost(lab, "advice", "--after", "1s").stdout
@@ -65,21 +67,22 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     def recorded_until():
         done = lab.verb("cost", "--json", "--dir", lab.directory)
         return json.loads(done.stdout).get("recordedUntil", 0) if done.returncode == 0 else 0
-    wait_until("the next leader keeps the ledger", lambda: recorded_until() > killed + 1, 30)
+    wait_until("the next leader keeps the ledger", lambda: recorded_until() > killed + 1)
     ecs.delete_service(service="-idle", force=True)
 
     def stopped():
         tasks = ecs.describe_tasks(tasks=[idle, short])["tasks"]
         return all(task["lastStatus"] == "STOPPED" for task in tasks) and tasks
-    tasks = wait_until("both have stopped", stopped, 30)
-    seen = time.time()
+    tasks = wait_until("both have stopped", stopped)
+    seen = seen_stopped[idle] = time.time()
+    until_seen = {task["taskArn"]: seen_stopped[task["taskArn"]] - task["createdAt"].timestamp() for task in tasks}
     seconds = {task["taskArn"]: (task["stoppedAt"] - task["createdAt"]).total_seconds() for task in tasks}
-    wait_until("their ends are recorded", lambda: recorded_until() > seen, 30)
+    wait_until("their ends are recorded", lambda: recorded_until() > seen)
 
     def whole():
         found = report(lab, "--by", "service,launch-type,spot,zone")
         return not found["periods"][0]["missingSeconds"] and found
-    found = wait_until("there is no gap", whole, 30)
+    found = wait_until("there is no gap", whole)
     rows = {row.get("service") or row["family"]: row for row in found["rows"]}
     assert found["silentManagers"] == [leader] and found["currency"] == "EUR"
     assert [(row["launchType"], row["spot"], row["zone"]) for row in (rows["-idle"], rows["short"])] == [
@@ -87,7 +90,7 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     # A task counts until the managers know that it has stopped, which is a moment after it has.
     for name, arn, a_second in (("-idle", idle, 1 + 2 * 0.1), ("short", short, 0.25 * 0.5 + 0.5 * 0.1)):
         counted = rows[name]["taskHours"] * 3600
-        assert seconds[arn] / 2 < counted and abs(counted - seconds[arn]) < PATIENCE
+        assert max(seconds[arn] / 2, seconds[arn] - 1) < counted < until_seen[arn] + 1
         assert rows[name]["cost"] == pytest.approx(counted * a_second, abs=0.01)
     assert 0 < rows["-idle"]["usedGbHours"] < rows["-idle"]["gbHours"] / 10
 

@@ -11,8 +11,6 @@ from managers import Managers
 
 NAMES = [f"kept-{number}" for number in range(20)]
 DAMAGED, CHANGED = b"kept-17", b"kept-1X"
-SCRUBBED_S = 20
-END_S = 20
 
 
 @pytest.fixture
@@ -26,13 +24,13 @@ def managers(tmp_path):
         wait_level(each, "m3")
         child = each.children.pop("m3")
         child.terminate()
-        assert child.wait(END_S) == 0
+        assert child.wait(harness.HANG_S) == 0
         yield each
 
 
 def wait_level(managers, name):
     stale = managers.client(name, stale=True)
-    harness.wait_until(f"{name} has all", lambda: harness.absent_clusters(stale, NAMES) == set(), 20)
+    harness.wait_until(f"{name} has all", lambda: harness.absent_clusters(stale, NAMES) == set())
 
 
 def data_of(managers):
@@ -41,7 +39,7 @@ def data_of(managers):
 
 def check(managers):
     done = subprocess.run([str(harness.CAIS), "storage", "check", str(managers.path / "m3")], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=20)
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=harness.HANG_S)
     return done.returncode, done.stdout
 
 
@@ -90,13 +88,13 @@ def test_a_damaged_record_is_never_served_and_found(managers, table):
     """A cluster's record, and the key that leads to it: neither is read at start."""
     damage(managers, f"database {table}:")
     managers.again("m3")
-    harness.wait_until("m3 serves", lambda: managers.quiet("m3").get("member") == "voter", 20)
+    harness.wait_until("m3 serves", lambda: managers.quiet("m3").get("member") == "voter")
     stale = managers.client("m3", stale=True)
     with pytest.raises(botocore.exceptions.ClientError) as refused:
         stale.describe_clusters(clusters=[DAMAGED.decode()])
     assert refused.value.response["Error"]["Code"] == "ServerException"
     assert stale.describe_clusters(clusters=["kept-3"])["clusters"][0]["clusterName"] == "kept-3"
-    assert managers.children.pop("m3").wait(SCRUBBED_S) == 1
+    assert managers.children.pop("m3").wait(harness.HANG_S) == 1
     last = last_line(managers)
     assert "storage.damaged" in last and f"database {table}: " in last and "join them anew" in last, last
     do_as_it_says(managers)

@@ -23,7 +23,6 @@ INJECT = pathlib.Path(os.environ.get("CAIS", harness.CAIS)).parent / "tests" / "
 EXT4_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2  # What was not synced is lost, as with the power.
 DISK_MB = 48
-END_S = 20
 
 
 class Writes:
@@ -44,7 +43,7 @@ class Writes:
     def __exit__(self, *_):
         self.ended.set()
         for thread in self.threads:
-            thread.join(30)
+            thread.join(harness.HANG_S)
         assert not any(thread.is_alive() for thread in self.threads), "a client hangs"
 
     def work(self, name):
@@ -62,7 +61,7 @@ class Writes:
 
     def wait_for(self, more):
         goal = len(self.acknowledged) + more
-        harness.wait_until(f"{more} more writes", lambda: len(self.acknowledged) >= goal, END_S, every=0.02)
+        harness.wait_until(f"{more} more writes", lambda: len(self.acknowledged) >= goal, every=0.02)
 
 
 @pytest.fixture
@@ -75,13 +74,13 @@ def assert_nothing_lost(managers, acknowledged):
     for name in managers.children:
         ecs = managers.client(name, stale=True)
         harness.wait_until(f"{name} has all {len(acknowledged)} acknowledged writes",
-                           lambda ecs=ecs: harness.absent_clusters(ecs, acknowledged) == set(), 20)
+                           lambda ecs=ecs: harness.absent_clusters(ecs, acknowledged) == set())
 
 
 def put_on(managers, victim, role):
     """Let the victim lead, or another."""
     leader = victim if role == "leader" else next(name for name in managers.children if name != victim)
-    harness.wait_until("all are level", lambda: len({managers.status(name)["last_index"] for name in managers.children}) == 1, 10)
+    harness.wait_until("all are level", lambda: len({managers.status(name)["last_index"] for name in managers.children}) == 1)
 
     def leads():
         if managers.quiet(leader).get("ready"):
@@ -89,7 +88,7 @@ def put_on(managers, victim, role):
         managers.verb(leader, "managers", "transfer", leader, check=False)  # A machine that is busy may take too long.
         return False
 
-    harness.wait_until(f"{leader} leads", leads, 20)
+    harness.wait_until(f"{leader} leads", leads)
 
 
 def live_through(managers, victim, role, die, mend):
@@ -98,12 +97,12 @@ def live_through(managers, victim, role, die, mend):
     with Writes(managers) as writes:
         writes.wait_for(60)
         die()
-        status = managers.children.pop(victim).wait(END_S)
+        status = managers.children.pop(victim).wait(harness.HANG_S)
         said = managers.log(victim)
         writes.wait_for(60)
         mend()
         managers.again(victim)
-        harness.wait_until(f"{victim} votes again", lambda: managers.quiet(victim).get("member") == "voter", 60)
+        harness.wait_until(f"{victim} votes again", lambda: managers.quiet(victim).get("member") == "voter")
         writes.wait_for(60)
     managers.leader()
     assert_nothing_lost(managers, writes.acknowledged)
@@ -136,10 +135,10 @@ class Disk:
         self.where = None
         with open(image, "wb") as out:
             out.truncate(DISK_MB << 20)
-        subprocess.run(["mkfs.ext4", "-q", "-F", image], check=True, timeout=20)
+        subprocess.run(["mkfs.ext4", "-q", "-F", image], check=True, timeout=harness.HANG_S)
 
     def mount(self, where):
-        done = subprocess.run(["mount", "-o", "loop", self.image, where], stderr=subprocess.PIPE, text=True, timeout=20)
+        done = subprocess.run(["mount", "-o", "loop", self.image, where], stderr=subprocess.PIPE, text=True, timeout=harness.HANG_S)
         if done.returncode != 0:
             pytest.skip(f"no file system can be mounted here: {done.stderr.strip()}")
         self.where = where
@@ -163,7 +162,7 @@ class Disk:
 
     def take_away(self):
         if self.where:
-            subprocess.run(["umount", self.where], check=True, timeout=20)
+            subprocess.run(["umount", self.where], check=True, timeout=harness.HANG_S)
         self.where = None
 
     def mend(self):
@@ -213,7 +212,7 @@ def test_pages_that_cannot_be_read(managers, tmp_path, role):
     with Writes(managers) as writes:
         writes.wait_for(60)
         os.truncate(tmp_path / victim / "state" / "data.mdb", 8192)
-        status = managers.children.pop(victim).wait(END_S)
+        status = managers.children.pop(victim).wait(harness.HANG_S)
         said = managers.log(victim)
         writes.wait_for(60)
     assert status == -signal.SIGBUS, said

@@ -35,7 +35,7 @@ def proxy(lab, tmp_path):
                                  stderr=log, env={**os.environ, **names, "LISTEN": f"127.0.0.1:{port}"})
     yield "127.0.0.1", port
     child.terminate()
-    child.wait(10)
+    child.wait(harness.HANG_S)
 
 
 class Visitors:
@@ -58,11 +58,11 @@ class Visitors:
     def __exit__(self, *_):
         self.ended.set()
         for thread in self.threads:
-            thread.join(40)
+            thread.join(harness.HANG_S)
 
     def visit(self):
         while not self.ended.is_set():
-            connection = http.client.HTTPConnection(*self.address, timeout=30)
+            connection = http.client.HTTPConnection(*self.address, timeout=harness.HANG_S)
             try:
                 connection.request(*self.request)
                 answer = connection.getresponse()
@@ -76,7 +76,7 @@ class Visitors:
 
     def wait_for(self, more):
         least = self.answered + more
-        wait_until(f"{more} more are answered", lambda: self.answered >= least, 30)
+        wait_until(f"{more} more are answered", lambda: self.answered >= least)
 
 
 def create(lab, registry, count):
@@ -104,7 +104,7 @@ def found(names):
 def test_no_request_fails_while_a_zone_does_and_a_new_version_comes(lab, registry, proxy):
     tasks = create(lab, registry, 6)
     assert found(discovery(lab)) == {task.id: task.address for task in tasks}
-    wait_until("the proxy has found them", lambda: harness.fetch(proxy) is not None, 20)
+    wait_until("the proxy has found them", lambda: harness.fetch(proxy) is not None)
     zone = lab.managers()[lab.leader()]["zone"]
     with Visitors(proxy) as visitors:
         visitors.wait_for(100)
@@ -113,7 +113,7 @@ def test_no_request_fails_while_a_zone_does_and_a_new_version_comes(lab, registr
         after = lab.wait_serving(6)
         lab.cais("restore-zone", zone)
         lab.client().update_service(service="web", forceNewDeployment=True)
-        wait_until("all are new", lambda: not {task.id for task in after} & {task.id for task in lab.tasks()}, 60)
+        wait_until("all are new", lambda: not {task.id for task in after} & {task.id for task in lab.tasks()})
         visitors.wait_for(100)
     assert visitors.refused == 0, f"{visitors.refused} of {visitors.answered}"
     assert visitors.cut <= len(visitors.threads) * 2
@@ -127,7 +127,7 @@ def test_who_was_found_serves_on_while_a_new_version_comes(lab):
     found_at = dict.fromkeys(serving, now)
     served_on = []
     lab.client().update_service(service="web", forceNewDeployment=True)
-    until = time.monotonic() + 60 * harness.PATIENCE
+    until = time.monotonic() + harness.HANG_S
     while serving and time.monotonic() < until:
         now = time.monotonic()
         found_at.update((task, now) for task in found(names))

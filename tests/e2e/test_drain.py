@@ -20,14 +20,14 @@ def test_a_worker_is_drained_of_its_services_and_used_again(lab):
     before = lab.web(6)
     alone = lab.aws("run-task", "--task-definition", "web")["tasks"][0]
     instance = alone["containerInstanceArn"]
-    wait_until("it runs", lambda: lab.client().describe_tasks(tasks=[alone["taskArn"]])["tasks"][0]["lastStatus"] == "RUNNING", 20)
+    wait_until("it runs", lambda: lab.client().describe_tasks(tasks=[alone["taskArn"]])["tasks"][0]["lastStatus"] == "RUNNING")
     drained = lab.aws("update-container-instances-state", "--container-instances", instance, "--status", "DRAINING")
     assert [i["status"] for i in drained["containerInstances"]] == ["DRAINING"]
 
     def moved():
         tasks = lab.tasks()
         return len(tasks) == 6 and instance not in {task.worker for task in tasks} and tasks
-    after = wait_until("the service left", moved, 20)
+    after = wait_until("the service left", moved)
     staying = {task.id for task in before if task.worker != instance}
     assert staying <= {task.id for task in after}
     assert lab.client().describe_tasks(tasks=[alone["taskArn"]])["tasks"][0]["lastStatus"] == "RUNNING"
@@ -45,7 +45,7 @@ def test_the_operator_drains_by_name_and_sets_a_deadline(lab):
     name = next(w["name"] for w in listed(lab).values() if alone["containerInstanceArn"].endswith(w["id"]))
     assert operate(lab, "workers", "drain", name, "--deadline", "1s").startswith(f"{name} drains: ")
     assert listed(lab)[name]["status"] == "DRAINING"
-    wait_until("nothing is left on it", lambda: listed(lab)[name]["runningTasks"] == 0, 20)
+    wait_until("nothing is left on it", lambda: listed(lab)[name]["runningTasks"] == 0)
     stopped = lab.client().describe_tasks(tasks=[alone["taskArn"]])["tasks"][0]
     assert stopped["stoppedReason"] == "The container instance was to be drained by now."
     assert operate(lab, "workers", "activate", name) == f"{name} is active: 0 tasks\n"
@@ -58,14 +58,14 @@ def test_a_deregistered_instance_stops_all_and_returns_when_its_agent_is_started
     assert gone["containerInstance"]["status"] == "INACTIVE"
     on_it = {task.id for task in before if task.worker == instance}
     after = wait_until("replaced", lambda: [t for t in lab.tasks() if t.worker != instance and t.status == "RUNNING"][5:]
-                       and lab.tasks(), 20)
+                       and lab.tasks())
     assert instance not in {task.worker for task in after}
-    wait_until("its processes are gone", lambda: not on_it & set(processes_of_tasks()), 20)
+    wait_until("its processes are gone", lambda: not on_it & set(processes_of_tasks()))
     assert lab.aws("list-container-instances")["containerInstanceArns"].count(instance) == 0
 
     lab.cais("kill", name)
     lab.cais("start", name)
-    wait_until("it is a member again", lambda: instance in lab.aws("list-container-instances")["containerInstanceArns"], 20)
+    wait_until("it is a member again", lambda: instance in lab.client().list_container_instances()["containerInstanceArns"])
 
 
 def test_a_protected_task_survives_scaling_in_and_a_deployment(lab):

@@ -24,7 +24,7 @@ def test_tasks_run_in_the_zones_of_their_subnets(lab):
     group = ec2.describe_security_groups(Filters=[{"Name": "group-name", "Values": ["default"]}])["SecurityGroups"][0]["GroupId"]
     ecs.create_service(serviceName="web", taskDefinition="sleep", desiredCount=4, networkConfiguration={"awsvpcConfiguration": {
         "subnets": [zones[zone] for zone in chosen], "securityGroups": [group]}})
-    wait_until("all run", lambda: lab.service("web", ecs)["runningCount"] == 4, 20)
+    wait_until("all run", lambda: lab.service("web", ecs)["runningCount"] == 4)
     tasks = ecs.describe_tasks(tasks=ecs.list_tasks()["taskArns"])["tasks"]
     assert sorted({task["availabilityZone"] for task in tasks}) == chosen
 
@@ -81,16 +81,16 @@ def test_policies_know_resources_by_their_tags(lab):
     for manager in lab.managers().values():
         there = boto3.client("ec2", endpoint_url=f"http://{manager['api']}", region_name=REGION, aws_access_key_id=key["AccessKeyId"],
                              aws_secret_access_key=key["SecretAccessKey"])
-        wait_until("the manager knows the key", lambda there=there: code_of(there.describe_vpcs, DryRun=True) == "UnauthorizedOperation", 5)
+        wait_until("the manager knows the key", lambda there=there: code_of(there.describe_vpcs, DryRun=True) == "UnauthorizedOperation")
 
     assert code_of(ann.create_security_group, GroupName="hers", Description="d") == "UnauthorizedOperation"
     hers = ann.create_security_group(GroupName="hers", Description="d", TagSpecifications=[{"ResourceType": "security-group", "Tags": tags}])["GroupId"]
-    wait_until("she may change it", lambda: ann.authorize_security_group_ingress(GroupName="hers", **rule), 5)
+    ann.authorize_security_group_ingress(GroupName="hers", **rule)
     default = ec2.describe_security_groups(GroupNames=["default"])["SecurityGroups"][0]["GroupId"]
     assert code_of(ann.authorize_security_group_ingress, GroupName="default", **rule) == "UnauthorizedOperation"
     assert code_of(ann.authorize_security_group_ingress, GroupId=default, GroupName="hers", **rule) == "UnauthorizedOperation"
     assert code_of(ann.create_tags, Resources=[default], Tags=tags) == "UnauthorizedOperation"
-    wait_until("she may delete it", lambda: ann.delete_security_group(GroupId=hers), 5)
+    ann.delete_security_group(GroupId=hers)
 
 
 @tool.needed

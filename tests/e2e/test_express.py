@@ -2,15 +2,19 @@
 import json
 import re
 
+import pytest
+
 import harness
 from harness import wait_until
+
+pytestmark = pytest.mark.gate
 
 PROGRAM = ["/usr/bin/python3", "-B", str(harness.ROOT / "tests" / "e2e" / "visited.py")]
 
 
 def call(lab, operation, status=200, **members):
     """Debian's boto3 does not know these operations."""
-    answered, body = lab.post(json.dumps(members), f"AmazonEC2ContainerServiceV20141113.{operation}", timeout=30)
+    answered, body = lab.post(json.dumps(members), f"AmazonEC2ContainerServiceV20141113.{operation}")
     assert answered == status, body
     return body.get("service", body)
 
@@ -27,7 +31,7 @@ def address(configuration):
 
 
 def answers(where, version):
-    wait_until(f"version {version} answers", lambda: f" version {version} " in (harness.fetch(where) or ""), 60)
+    wait_until(f"version {version} answers", lambda: f" version {version} " in (harness.fetch(where) or ""))
 
 
 def made(lab):
@@ -61,5 +65,5 @@ def test_one_call_makes_a_service_and_one_removes_it(lab):
 
     for service in hello, other:
         assert call(lab, "DeleteExpressGatewayService", serviceArn=service["serviceArn"])["status"]["statusCode"] != "ACTIVE"
-    wait_until("nothing is left", lambda: made(lab) == before, 60)
+    wait_until("nothing is left", lambda: made(lab) == before)
     assert harness.fetch(where) is None

@@ -1,6 +1,12 @@
 """A power cut in the leader's zone: the service comes back in the other two, the zone too, and balance with it."""
+import pytest
+
 from harness import ZONES, Writers, on_every_manager, wait_until
 from test_tour import Serving
+
+pytestmark = pytest.mark.gate
+
+LAB = ("--workers", "6")
 
 
 def zones_without(zone, count):
@@ -28,13 +34,13 @@ def test_fail_zone_of_the_leader(lab):
     assert writers.missing == []
 
     states = ("running", "running", "running")
-    wait_until("every manager runs", lambda: tuple(m["state"] for m in lab.managers().values()) == states, 15)
+    wait_until("every manager runs", lambda: tuple(m["state"] for m in lab.managers().values()) == states)
     on_every_manager(lab, writers.acknowledged)
     with Serving(lab, 6) as watched:  # Balance comes back by itself, and never are fewer there.
         after = lab.wait_serving(6, zones=(2, 2, 2))
     assert watched.looks > 0 and watched.short == []
     assert len({task.id for task in during} & {task.id for task in after}) == 4
-    wait_until("it says so", lambda: any("is AZ balanced" in e["message"] for e in lab.service()["events"]), 10)
+    wait_until("it says so", lambda: any("is AZ balanced" in e["message"] for e in lab.service()["events"]))
 
 
 def test_fail_zone_without_the_leader(lab):
@@ -46,4 +52,4 @@ def test_fail_zone_without_the_leader(lab):
     assert lab.leader() == leader
     lab.cais("restore-zone", zone)
     assert wait_until("all workers are back", lambda: all(
-        w["state"] == "running" for w in lab.workers().values()), 15)
+        w["state"] == "running" for w in lab.workers().values()))

@@ -5,7 +5,9 @@ import urllib.request
 import pytest
 
 import container_images
-from harness import ROOT, no_containers, wait_until
+from harness import HANG_S, ROOT, no_containers, wait_until
+
+pytestmark = pytest.mark.gate
 
 PROGRAM = 'exec /usr/bin/python3 -m http.server --bind "$HOST" 8080'
 DEFINITION = [{"name": "app", "image": "app", "essential": True, "entryPoint": ["sh", "-c"], "command": [PROGRAM],
@@ -31,17 +33,17 @@ def test_fargate_serves_a_cluster_of_ones_own(lab):
         arns = ecs.list_tasks(cluster="mine", serviceName="app")["taskArns"]
         shown = ecs.describe_tasks(cluster="mine", tasks=arns)["tasks"] if arns else []
         return shown if [task["lastStatus"] for task in shown] == ["RUNNING"] * 4 else None
-    tasks = wait_until("all run", running, 20)
+    tasks = wait_until("all run", running)
     assert {task["availabilityZone"] for task in tasks} == {"us-east-1a", "us-east-1b", "us-east-1c"}
     addresses = {address_of(task) for task in tasks}
     assert len(addresses) == 4  # So that two of one worker may have the same port.
 
     def answers(address):
         try:
-            return urllib.request.urlopen(f"http://{address}:8080/", timeout=2).status == 200
+            return urllib.request.urlopen(f"http://{address}:8080/", timeout=HANG_S).status == 200
         except OSError:
             return False
-    wait_until("each answers at its own port", lambda: all(answers(address) for address in addresses), 20)
+    wait_until("each answers at its own port", lambda: all(answers(address) for address in addresses))
 
 
 def test_an_image_is_run_in_a_container(lab, tmp_path):
@@ -57,5 +59,5 @@ def test_an_image_is_run_in_a_container(lab, tmp_path):
     def passwords():
         (shown,) = ecs.describe_tasks(cluster="mine", tasks=[task["taskArn"]])["tasks"]
         address = address_of(shown)
-        return address and urllib.request.urlopen(f"http://{address}/passwd", timeout=2).read().decode()
-    assert wait_until("it answers", passwords, 20) == "root:x:0:0:root:/root:/bin/sh\n"
+        return address and urllib.request.urlopen(f"http://{address}/passwd", timeout=HANG_S).read().decode()
+    assert wait_until("it answers", passwords) == "root:x:0:0:root:/root:/bin/sh\n"

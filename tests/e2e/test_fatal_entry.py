@@ -13,7 +13,6 @@ import managers
 FAULTY = harness.CAIS.parent / "tests" / "cais_faulty"
 NAMES = ("m1", "m2", "m3")
 MISTAKES = ("must", "abort", "null", "recursion", "error", "loop")
-AGAIN_S = 30  # Within these, writes are taken again.
 
 
 @pytest.fixture
@@ -32,7 +31,7 @@ def write(cluster, name):
             except harness.NOT_YET:
                 continue
         return None
-    harness.wait_until(f"{name} is acknowledged", create, AGAIN_S)
+    harness.wait_until(f"{name} is acknowledged", create)
 
 
 def ask_for_the_end(cluster, name):
@@ -58,7 +57,7 @@ def test_it_is_passed_over_by_all_whatever_ends_them(cluster):
         written.append(f"after-{how}")
         print(f"{how}: writes again after {time.monotonic() - began:.1f} s")
     for name in NAMES:
-        harness.wait_until(f"{name} has every write", lambda name=name: clusters_of(cluster, name) == sorted(written), 10)
+        harness.wait_until(f"{name} has every write", lambda name=name: clusters_of(cluster, name) == sorted(written))
         assert cluster.log(name).count("entry.passed_over") == len(MISTAKES)
         assert cluster.children[name].pid == pids[name] and cluster.children[name].poll() is None
     with pytest.raises(botocore.exceptions.ClientError, match="entry .* of the log.*: it is refused for ten minutes"):
@@ -72,6 +71,6 @@ def test_who_ends_alone_holds_up_nobody_and_takes_the_others_state(cluster):
         cluster.verb("m3", "managers", "transfer", "m1")
     write(cluster, "ends-by-null")
     write(cluster, "after")
-    harness.wait_until("m3 has both", lambda: clusters_of(cluster, "m3") == ["after", "ends-by-null"], 20)
+    harness.wait_until("m3 has both", lambda: clusters_of(cluster, "m3") == ["after", "ends-by-null"])
     assert cluster.log("m3").count("manager.begins_again") == 2 and "image.adopted" in cluster.log("m3")
     assert "entry.passed_over" not in cluster.log("m1")

@@ -46,12 +46,12 @@ def test_work_goes_on_in_the_next_zone(fresh_lab):
         def history():
             lines = (state / "history").read_text().splitlines() if (state / "history").exists() else []
             return lines[number].split() if len(lines) > number else None
-        words = wait_until(f"start {number}", history, 30)
+        words = wait_until(f"start {number}", history)
 
         def later():
             step = int((state / "step").read_text()) if (state / "step").exists() else 0
             return step if step > int(words[-1]) + 1 else None
-        return words[0], int(words[-1]), wait_until("a checkpoint", later, 10)
+        return words[0], int(words[-1]), wait_until("a checkpoint", later)
 
     first, began, saved = start(0)
     assert began == 0
@@ -61,7 +61,7 @@ def test_work_goes_on_in_the_next_zone(fresh_lab):
     second, began, saved_next = start(1)
     assert began >= saved
     wait_until("the first was interrupted", lambda: "SpotInterruption" in {
-        task.raw.get("stopCode") for task in lab.tasks(service="training", desired="STOPPED") if task.status == "STOPPED"}, 20)
+        task.raw.get("stopCode") for task in lab.tasks(service="training", desired="STOPPED") if task.status == "STOPPED"})
 
     lab.cais("fail-zone", second)
     third, began, _ = start(2)
@@ -86,12 +86,12 @@ class Site:
     def start(self, script, efs, zone="a", **more):
         arn = self.register(script, efs, **more)["taskDefinitionArn"]
         there = [{"type": "memberOf", "expression": f"attribute:ecs.availability-zone == us-east-1{zone}"}]
-        return wait_until("a place", lambda: self.ecs.run_task(taskDefinition=arn, placementConstraints=there)["tasks"], 10)[0]["taskArn"]
+        return wait_until("a place", lambda: self.ecs.run_task(taskDefinition=arn, placementConstraints=there)["tasks"])[0]["taskArn"]
 
     def end(self, arn):
         """The exit code, or why there is none."""
         task = wait_until("its end", lambda: next(
-            (task for task in self.ecs.describe_tasks(tasks=[arn])["tasks"] if task["lastStatus"] == "STOPPED"), None), 30, every=0.05)
+            (task for task in self.ecs.describe_tasks(tasks=[arn])["tasks"] if task["lastStatus"] == "STOPPED"), None), every=0.05)
         return task["containers"][0].get("exitCode", task["stoppedReason"]) if task["containers"] else task["stoppedReason"]
 
     def run(self, script, efs, **more):
@@ -173,7 +173,7 @@ def test_a_service_says_what_no_worker_has(site):
     definition = site.register("true", {"fileSystemId": "fs-plain", "transitEncryption": "ENABLED"})
     assert {"name": "cais.efs.fs-plain.encrypted"} in definition["requiresAttributes"]
     site.ecs.create_service(serviceName="lacks", taskDefinition=definition["taskDefinitionArn"], desiredCount=1)
-    said = wait_until("an event", lambda: [it["message"] for it in site.lab.service("lacks")["events"] if "unable" in it["message"]], 20)[0]
+    said = wait_until("an event", lambda: [it["message"] for it in site.lab.service("lacks")["events"] if "unable" in it["message"]])[0]
     assert "cais worker --file-system" in said and "xprtsec=tls" in said and "cais.efs.fs-plain.encrypted" in said
     site.ecs.delete_service(service="lacks", force=True)
 
@@ -209,7 +209,7 @@ def hanging(path):
 def test_a_server_that_hangs_fails_its_task_alone(site):
     with hanging(site.top / "hangs") as asked:
         waits = site.start("true", {"fileSystemId": "fs-hangs"})
-        assert asked.wait(20 * harness.PATIENCE)
+        assert asked.wait(harness.HANG_S)
         assert site.run("true", {"fileSystemId": "fs-data"}) == 0
         assert site.end(waits) == f"ResourceInitializationError: volume v (fs-hangs, {site.top}/hangs): it did not answer within 1 s"
 
@@ -217,11 +217,11 @@ def test_a_server_that_hangs_fails_its_task_alone(site):
 @containers
 def test_nothing_stays_mounted_when_a_supervisor_is_killed(site):
     arn = site.start("touch /v/runs; sleep 600", {"fileSystemId": "fs-data", "rootDirectory": "/b"})
-    wait_until("it runs", (site.top / "data/b/runs").exists, 20)
+    wait_until("it runs", (site.top / "data/b/runs").exists)
     assert site.mounts()
     assert str(site.lab.directory) not in pathlib.Path("/proc/self/mountinfo").read_text()
     site.lab.cais("kill", "w1", "--tasks")
-    wait_until("no process has it", lambda: not site.mounts(), 20)
+    wait_until("no process has it", lambda: not site.mounts())
     site.lab.cais("start", "w1")
     site.end(arn)
     assert (site.top / "data/b/runs").exists()

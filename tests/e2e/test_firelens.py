@@ -42,7 +42,7 @@ class Task:
         asked = {"taskDefinition": folder.name}
         if shared.get("networkMode") == "awsvpc":
             asked["networkConfiguration"] = {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}
-        self.arn = wait_until("a place", lambda: self.ecs.run_task(**asked)["tasks"], 10)[0]["taskArn"]
+        self.arn = wait_until("a place", lambda: self.ecs.run_task(**asked)["tasks"])[0]["taskArn"]
         self.id = self.arn.split("/")[-1]
 
     def let_listen(self):
@@ -53,7 +53,7 @@ class Task:
             task = self.ecs.describe_tasks(tasks=[self.arn])["tasks"][0]
             (container,) = (each for each in task["containers"] if each["name"] == name)
             return task if container["lastStatus"] == "STOPPED" and (name == "app" or task["lastStatus"] == "STOPPED") else None
-        return wait_until(f"{name} has ended", ended, 30, every=0.02)
+        return wait_until(f"{name} has ended", ended, every=0.02)
 
     def log(self, name):
         return self.lab.output(self.id, name)

@@ -5,12 +5,11 @@ import urllib.request
 import botocore.exceptions
 import pytest
 
-from harness import SAMPLE, SIGNED, wait_until
+from harness import HANG_S, SAMPLE, SIGNED, wait_until
 from terraform import needed, terraform  # noqa: F401
 from test_policies import As, allow, allowed, denied, trust, user
 
 LAB = ("--workers", "3", "--runtime", "process")
-SOON = 30
 TEMPLATE = SAMPLE.with_name("experiment.json")
 
 
@@ -29,7 +28,7 @@ def reaches(fis, experiment, status, action=None):
         assert shown["state"]["status"] != "failed", shown["state"]
         found = (shown["actions"][action] if action else shown)["state"]
         return found if found["status"] == status else None
-    return wait_until(f"{action or 'the experiment'} is {status}", state, SOON)
+    return wait_until(f"{action or 'the experiment'} is {status}", state)
 
 
 def test_the_sample_stops_a_task_and_ends_under_the_next_leader(lab, fis):
@@ -45,12 +44,12 @@ def test_the_sample_stops_a_task_and_ends_under_the_next_leader(lab, fis):
 
     # Debian's clients are older than ListExperimentResolvedTargets.
     asked = urllib.request.Request(f"{lab.endpoint}/experiments/{experiment}/resolvedTargets", headers=SIGNED)
-    (hit,) = wait_until("its targets are listed", lambda: json.load(urllib.request.urlopen(asked, timeout=10))["resolvedTargets"], SOON)
+    (hit,) = wait_until("its targets are listed", lambda: json.load(urllib.request.urlopen(asked, timeout=HANG_S))["resolvedTargets"])
     assert before - {task.arn for task in lab.wait_serving(3)} == {hit["targetInformation"]["arn"]}
     assert experiment in lab.client().describe_tasks(tasks=[hit["targetInformation"]["arn"]])["tasks"][0]["stoppedReason"]
     trail = lab.client(service="cloudtrail")
     wait_until("the audit trail has its start", lambda: [event for event in trail.lookup_events(
-        LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "StartExperiment"}])["Events"] if experiment in event["CloudTrailEvent"]], SOON)
+        LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "StartExperiment"}])["Events"] if experiment in event["CloudTrailEvent"]])
 
 
 def test_policies_decide_who_makes_and_starts_experiments(lab, fis):
@@ -91,7 +90,7 @@ def test_terraform_s_template_runs_until_its_alarm_and_leaves_a_report(lab, fis,
         events = logs.filter_log_events(logGroupName="/fis/reports", logStreamNames=[f"/aws/fis/{experiment}"])["events"]
         records = [json.loads(event["message"]) for event in events]
         return records if records and records[-1]["log_type"] == "experiment-end" else None
-    records = wait_until("the report is complete", report, SOON)
+    records = wait_until("the report is complete", report)
     assert [record["log_type"] for record in records] == [
         "experiment-start", "alarm-state", "target-resolution-end", "action-start", "action-end", "action-start", "alarm-state", "action-end", "experiment-end"]
     assert set(records[3]["details"]["resources"]) == doomed

@@ -14,7 +14,6 @@ from test_networks import address_of, running
 from test_policies import allow, trust
 
 LAB = ("--workers", "3", "--runtime", "process")
-SOON = 30
 ROLE = "arn:aws:iam::000000000000:role/chaos"
 LONG = "PT30M"  # No story waits for that: each stops its experiment.
 
@@ -35,7 +34,7 @@ def ends(fis, experiment, status):
     def ended():
         state = fis.get_experiment(id=experiment)["experiment"]["state"]
         return state if state["status"] not in ("pending", "initiating", "running", "stopping") else None
-    state = wait_until("the experiment ends", ended, SOON)
+    state = wait_until("the experiment ends", ended)
     assert state["status"] == status, state
     return state["reason"]
 
@@ -112,22 +111,22 @@ def test_the_leader_s_zone_loses_its_power_and_returns(lab, fis):
 
     template = create_as_it_is(lab, power_interruption(zone))
     experiment = lab.aws("start-experiment", "--experiment-template-id", template, service="fis")["experiment"]["id"]
-    wait_until("the zone's task is dead", lambda: doomed.id not in processes_of_tasks(), SOON)
-    wait_until("its manager is silent", lambda: is_silent(api), SOON)
+    wait_until("the zone's task is dead", lambda: doomed.id not in processes_of_tasks())
+    wait_until("its manager is silent", lambda: is_silent(api))
     lab.leader(among=others)
-    wait_until("the other zones have all tasks", lambda: lab.zones()[ZONES.index(zone)] == 0, SOON)
+    wait_until("the other zones have all tasks", lambda: lab.zones()[ZONES.index(zone)] == 0)
     assert lab.identities([task for task in lab.wait_serving(3) if task.id in safe]) == safe
     lab.client().create_cluster(clusterName="meanwhile")
     wait_until("the action tells what it has reached", lambda: "1 of 1 workers, and 1 of 1 managers" in
-               fis.get_experiment(id=experiment)["experiment"]["actions"]["a0"]["state"].get("reason", ""), SOON)
+               fis.get_experiment(id=experiment)["experiment"]["actions"]["a0"]["state"].get("reason", ""))
     assert fis.get_experiment(id=experiment)["experiment"]["state"]["status"] == "running"
     assert is_silent(api)
 
     fis.stop_experiment(id=experiment)
     ends(fis, experiment, "stopped")
-    on_every_manager(lab, ["meanwhile"], SOON)
+    on_every_manager(lab, ["meanwhile"])
     lab.web(6)
-    wait_until("the zone runs tasks again", lambda: any(task.zone == zone and task.answers() for task in lab.tasks()), SOON)
+    wait_until("the zone runs tasks again", lambda: any(task.zone == zone and task.answers() for task in lab.tasks()))
 
 
 # ---- inside tasks
@@ -140,15 +139,15 @@ def test_stress_ends_with_the_agent_and_the_next_one_takes_it_up(lab, fis):
     (task,) = lab.web(1)
     lab.client().tag_resource(resourceArn=lab.service()["serviceArn"], tags=[{"key": "cais:lost-after", "value": "never"}])
     experiment = in_tasks(fis, "web", {"cpu-stress": {"duration": LONG, "percent": "2"}})
-    (first,) = wait_until("the stress has begun", lambda: saboteurs(task.id), SOON)
-    wait_until("it counts for the task", lambda: pathlib.Path(f"/proc/{first}/comm").read_text() == f"stress:{task.runtime_id}\n", SOON)
+    (first,) = wait_until("the stress has begun", lambda: saboteurs(task.id))
+    wait_until("it counts for the task", lambda: pathlib.Path(f"/proc/{first}/comm").read_text() == f"stress:{task.runtime_id}\n")
     assert pathlib.Path(f"/proc/{first}/cgroup").read_text() == pathlib.Path(f"/proc/{task.runtime_id}/cgroup").read_text()
     worker = harness.worker_of(lab, task)
     lab.cais("kill", worker)
     lab.cais("start", worker)
-    wait_until("another has begun", lambda: first not in saboteurs(task.id) and saboteurs(task.id), SOON)
+    wait_until("another has begun", lambda: first not in saboteurs(task.id) and saboteurs(task.id))
     fis.stop_experiment(id=experiment)
-    wait_until("it has ended", lambda: not saboteurs(task.id), SOON)
+    wait_until("it has ended", lambda: not saboteurs(task.id))
 
 
 def test_what_cannot_be_done_fails_with_the_reason(lab, fis):
@@ -161,7 +160,7 @@ def test_what_cannot_be_done_fails_with_the_reason(lab, fis):
 
 def seconds_to_fetch(address):
     began = time.monotonic()
-    return time.monotonic() - began if harness.fetch(address, timeout=10) else None
+    return time.monotonic() - began if harness.fetch(address) else None
 
 
 def impair_containers(lab, image):
@@ -174,7 +173,7 @@ def impair_containers(lab, image):
                        networkConfiguration={"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}})
     (task,) = running(ecs, 1, serviceName="own")
     task_id, slowed, cut = harness.Task(task).id, (address_of(task), 80), (address_of(task), 81)
-    wait_until("it serves", lambda: harness.fetch(slowed), SOON)
+    wait_until("it serves", lambda: harness.fetch(slowed))
     alarms.put_metric_alarm(AlarmName="slow", Namespace="n", MetricName="m", Statistic="Sum", Period=60, EvaluationPeriods=1, Threshold=1,
                             ComparisonOperator="GreaterThanThreshold", TreatMissingData="ignore")
     alarms.set_alarm_state(AlarmName="slow", StateValue="OK", StateReason="All is well.")
@@ -183,20 +182,20 @@ def impair_containers(lab, image):
         "network-latency": {"duration": LONG, "delayMilliseconds": "400", "jitterMilliseconds": "0", "sources": "us-east-1a"},
         "network-blackhole-port": {"duration": LONG, "port": "81", "trafficType": "ingress"},
     }, alarms.describe_alarms()["MetricAlarms"][0]["AlarmArn"])
-    wait_until("port 80 is slow", lambda: len(saboteurs(task_id)) == 2 and (seconds_to_fetch(slowed) or 0) >= 0.4, SOON)
-    wait_until("port 81 is cut off", lambda: not harness.fetch(cut, timeout=1.5), SOON)
+    wait_until("port 80 is slow", lambda: len(saboteurs(task_id)) == 2 and (seconds_to_fetch(slowed) or 0) >= 0.4)
+    wait_until("port 81 is cut off", lambda: not harness.fetch(cut, timeout=1.5))
     alarms.set_alarm_state(AlarmName="slow", StateValue="ALARM", StateReason="Too slow.")
     assert "Too slow." in ends(fis, experiment, "stopped")
-    wait_until("all is undone", lambda: not saboteurs(task_id) and harness.fetch(cut) and (seconds_to_fetch(slowed) or 1) < 0.4, SOON)
+    wait_until("all is undone", lambda: not saboteurs(task_id) and harness.fetch(cut) and (seconds_to_fetch(slowed) or 1) < 0.4)
 
     experiment = in_tasks(fis, "own", {"io-stress": {"duration": LONG}})
-    (stressor,) = wait_until("the stress has begun", lambda: saboteurs(task_id), SOON)
-    wait_until("it writes", lambda: proc_field(stressor, "io", "wchar:") > 1 << 20, SOON, every=0.02)
+    (stressor,) = wait_until("the stress has begun", lambda: saboteurs(task_id))
+    wait_until("it writes", lambda: proc_field(stressor, "io", "wchar:") > 1 << 20, every=0.02)
     assert task_id in pathlib.Path(f"/proc/{stressor}/cgroup").read_text()
     fis.stop_experiment(id=experiment)
 
     ends(fis, in_tasks(fis, "own", {"kill-process": {"processName": "sleep"}}), "completed")
-    wait_until("its shell goes on", lambda: ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"][0]["containers"][0].get("exitCode") == 7, SOON)
+    wait_until("its shell goes on", lambda: ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"][0]["containers"][0].get("exitCode") == 7)
 
 
 def test_faults_in_containers_end_with_an_alarm(tmp_path):

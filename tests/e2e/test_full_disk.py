@@ -10,7 +10,7 @@ import subprocess
 import botocore.exceptions
 import pytest
 
-from harness import on_every_manager, wait_until
+from harness import HANG_S, on_every_manager, wait_until
 
 MANAGERS = ("m1", "m2", "m3")
 SIZE = "64m"
@@ -25,7 +25,7 @@ def mount_small(path):
     path.rename(aside)
     path.mkdir()
     done = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={SIZE}", "cais-test", path], stderr=subprocess.PIPE, text=True,
-                          timeout=10)
+                          timeout=HANG_S)
     if done.returncode != 0:
         pytest.skip(f"no file system can be mounted here: {done.stderr.strip()}")
     shutil.copytree(aside, path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
@@ -47,7 +47,7 @@ def small_disks(lab, names, *options):
         lab.cais("down", check=False)
         for path in paths:
             if path.is_mount():
-                subprocess.run(["umount", path], check=True, timeout=10)
+                subprocess.run(["umount", path], check=True, timeout=HANG_S)
 
 
 @pytest.fixture
@@ -106,7 +106,7 @@ def test_all_disks_full(small):
     for name in MANAGERS:
         fill(small, name)
     check_refusal(refusal(client))
-    wait_until("the disks are known to be full", lambda: "reserve" in (refusal(client) or {"Message": ""})["Message"], 20)
+    wait_until("the disks are known to be full", lambda: "reserve" in (refusal(client) or {"Message": ""})["Message"])
     for _ in range(20):  # What keeps the cluster alive has space still: linearizable reads go on.
         assert [c["clusterName"] for c in client.describe_clusters(clusters=["before"])["clusters"]] == ["before"]
     for name in MANAGERS:
@@ -114,7 +114,7 @@ def test_all_disks_full(small):
         assert [c["clusterName"] for c in api.describe_clusters(clusters=["before"])["clusters"]] == ["before"]
     for name in MANAGERS:
         ballast(small, name).unlink()
-    wait_until("writes are taken again", lambda: client.create_cluster(clusterName="after"), 20)
+    wait_until("writes are taken again", lambda: client.create_cluster(clusterName="after"))
     assert pids(small) == before, "a manager ended"
 
 
@@ -127,12 +127,12 @@ def test_the_leaders_disk_full(small):
     error = refusal(small.client(attempts=1))
     if error:
         check_refusal(error)
-    wait_until("another leads", lambda: small.leader() != full, 10)
+    wait_until("another leads", lambda: small.leader() != full)
     for number in range(20):
         client.register_task_definition(**large(number))
     ballast(small, full).unlink()
     api = small.client(small.managers()[full]["api"], stale=True)
-    wait_until("it catches up", lambda: len(api.list_task_definitions(familyPrefix="large")["taskDefinitionArns"]) >= 20, 20)
+    wait_until("it catches up", lambda: len(api.list_task_definitions(familyPrefix="large")["taskDefinitionArns"]) >= 20)
     assert pids(small) == before, "a manager ended"
 
 
@@ -147,12 +147,12 @@ def test_a_workers_disk_full(fresh_lab, tmp_path):
 
         def now(arn):
             return ecs.describe_tasks(tasks=[arn])["tasks"][0]
-        wait_until("both run", lambda: now(ends)["lastStatus"] == now(stays)["lastStatus"] == "RUNNING", 20)
+        wait_until("both run", lambda: now(ends)["lastStatus"] == now(stays)["lastStatus"] == "RUNNING")
         fill(lab, "w1")
         (tmp_path / "end").touch()
-        wait_until("one has ended", lambda: now(ends)["lastStatus"] == "STOPPED", 20)
+        wait_until("one has ended", lambda: now(ends)["lastStatus"] == "STOPPED")
         assert now(ends)["containers"][0]["exitCode"] == 7, now(ends)
         assert now(stays)["lastStatus"] == "RUNNING"
         ecs.stop_task(task=stays)
-        wait_until("the other is stopped", lambda: now(stays)["lastStatus"] == "STOPPED", 20)
+        wait_until("the other is stopped", lambda: now(stays)["lastStatus"] == "STOPPED")
         assert now(stays)["stopCode"] == "UserInitiated", now(stays)

@@ -35,14 +35,14 @@ def test_each_task_has_a_gpu_of_its_own(fresh_lab, tmp_path, monkeypatch, two_gp
         "name": "main", "image": container_images.make_image(tmp_path / "image"), "memory": 16,
         "command": ["sh", "-c", "stat -c %T /dev/card; echo $CARD $NVIDIA_VISIBLE_DEVICES; test -r /dev/card && exec sleep 600"],
         "resourceRequirements": [{"type": "GPU", "value": "1"}]}])
-    placed = wait_until("places for two", lambda: ecs.run_task(taskDefinition="gpu", count=2)["tasks"], 10)
+    placed = wait_until("places for two", lambda: ecs.run_task(taskDefinition="gpu", count=2)["tasks"])
     assert len(placed) == 2
     arns = [task["taskArn"] for task in placed]
 
     def running():
         tasks = ecs.describe_tasks(tasks=arns)["tasks"]
         return tasks if [task["lastStatus"] for task in tasks] == ["RUNNING"] * 2 else None
-    tasks = wait_until("both run", running, 20)
+    tasks = wait_until("both run", running)
     assert sorted(task["containers"][0]["gpuIds"] for task in tasks) == [["0"], ["1"]]
     logs = [fresh_lab.directory / "w1" / "tasks" / arn.rsplit("/", 1)[1] / "main.stdout.log" for arn in arns]
-    wait_until("what they have", lambda: sorted(log.read_text() for log in logs) == ["5\n0 0\n", "7\n1 1\n"], 10)
+    wait_until("what they have", lambda: sorted(log.read_text() for log in logs) == ["5\n0 0\n", "7\n1 1\n"])

@@ -19,8 +19,6 @@ PORT = 5432
 TRIES = 10000
 ZONES = ("us-east-1a", "us-east-1b", "us-east-1c")
 SERVICES = ("db", "app", "other", "outsider")
-CLIENT_S = 8  # The first packet of a task that has just started may be dropped, and is sent again after a second.
-PHASE_S = 60
 
 
 def begin_connection(network, address):
@@ -88,7 +86,7 @@ class Probes:
                 with contextlib.suppress(FileNotFoundError):
                     connection, outcome = begin_connection(network, address_of(database))
                     waiting.register(connection, selectors.EVENT_WRITE, (client, database, outcome))
-        deadline = time.monotonic() + CLIENT_S * harness.PATIENCE
+        deadline = time.monotonic() + harness.HANG_S  # The first packet of a new task may be dropped, and is sent again.
         while waiting.get_map():
             ready = {key.fileobj for key, _ in waiting.select(0.2)}
             for key in list(waiting.get_map().values()):
@@ -130,7 +128,7 @@ class Probes:
             self.round()
             return (all(len(self.tasks[name]) == len(list(self.networks(name))) == count for name, count in counts.items())
                     and self.listening >= set(map(id_of, self.tasks["db"])))
-        harness.wait_until(what, settled, PHASE_S, every=0.2)
+        harness.wait_until(what, settled, every=0.2)
 
     def replace(self, *services):
         """Stop two tasks of each: their successors have other addresses."""

@@ -28,7 +28,7 @@ def authority(cluster):
 
 
 def client(endpoint, trust):
-    config = botocore.config.Config(retries={"total_max_attempts": 1}, connect_timeout=5, read_timeout=10)
+    config = botocore.config.Config(retries={"total_max_attempts": 1}, connect_timeout=harness.HANG_S, read_timeout=harness.HANG_S)
     return harness.session().client(
         "ecs", endpoint_url=endpoint, verify=str(trust), config=config)
 
@@ -36,7 +36,7 @@ def client(endpoint, trust):
 def shown(cluster, trust):
     """The certificate that a new client is shown, which is good for localhost too."""
     context = ssl.create_default_context(cafile=trust)
-    with socket.create_connection((cluster.host("m1"), cluster.port), 10) as plain:
+    with socket.create_connection((cluster.host("m1"), cluster.port), harness.HANG_S) as plain:
         with context.wrap_socket(plain, server_hostname="localhost") as secure:
             return secure.getpeercert()["serialNumber"]
 
@@ -45,7 +45,7 @@ def make_certificate(path, name):
     """One of an authority of its own, as an operator has it."""
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-384", "-nodes", "-days", "2",
                     "-subj", f"/CN={name}", "-addext", "subjectAltName=DNS:localhost", "-keyout", path / f"{name}.key",
-                    "-out", path / f"{name}.pem"], check=True, stderr=subprocess.DEVNULL, timeout=20)
+                    "-out", path / f"{name}.pem"], check=True, stderr=subprocess.DEVNULL, timeout=harness.HANG_S)
     return path / f"{name}.pem", path / f"{name}.key"
 
 
@@ -55,10 +55,10 @@ def test_the_aws_cli_comes_by_https(cluster):
     words = ["aws", "--endpoint-url", f"https://{cluster.api('m1')}", "ecs", "create-cluster", "--cluster-name", "enciphered"]
     keys = {"AWS_ACCESS_KEY_ID": "any", "AWS_SECRET_ACCESS_KEY": "any", "AWS_DEFAULT_REGION": harness.REGION, "AWS_MAX_ATTEMPTS": "1"}
     stranger = subprocess.run(words, env={**os.environ, **keys}, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                              check=False, timeout=60)
+                              check=False, timeout=harness.HANG_S)
     assert stranger.returncode != 0 and "certificate verify failed" in stranger.stderr, stranger.stderr
     subprocess.run(words, env={**os.environ, **keys, "AWS_CA_BUNDLE": str(authority(cluster))}, stdin=subprocess.DEVNULL,
-                   stdout=subprocess.DEVNULL, check=True, timeout=60)
+                   stdout=subprocess.DEVNULL, check=True, timeout=harness.HANG_S)
     assert "enciphered" in str(cluster.client("m1").list_clusters()["clusterArns"]), "HTTP at the same port"
 
 
@@ -74,13 +74,13 @@ def test_the_certificate_is_renewed_and_nobody_is_disturbed(cluster):
         ecs.list_clusters()  # Over its first connection, whose certificate has run out in the end.
         serials.add(shown(cluster, trust))
         return len(serials) == 3
-    harness.wait_until("the third certificate is shown", third, LIFE_S * 4)
+    harness.wait_until("the third certificate is shown", third)
 
 
 def test_the_operators_own_certificate_is_shown_and_may_be_replaced(cluster, tmp_path):
     first, second = make_certificate(tmp_path, "first"), make_certificate(tmp_path, "second")
     wrong = subprocess.run([*cluster.words("m1"), *map(str, cluster.first_words("m1", "a")), "--bootstrap", "--api-certificate", first[0],
-                            "--api-key", second[1]], stderr=subprocess.PIPE, text=True, check=False, timeout=30)
+                            "--api-key", second[1]], stderr=subprocess.PIPE, text=True, check=False, timeout=harness.HANG_S)
     assert wrong.returncode == 1 and "--api-certificate" in wrong.stderr, wrong.stderr
 
     cluster.start("m1", "--api-certificate", first[0], "--api-key", first[1])

@@ -25,7 +25,7 @@ def wait_health(lab, *wanted):
     def agreed():
         said = [health(lab, name) for name, manager in lab.managers().items() if manager["state"] == "running"]
         return said[0] if all(one == said[0] for one in said) and (said[0]["w1"][0], said[0]["w2"][0]) == wanted else None
-    return wait_until(f"all managers say {wanted}", agreed, 30)
+    return wait_until(f"all managers say {wanted}", agreed)
 
 
 def wait_running(lab, count):
@@ -33,13 +33,13 @@ def wait_running(lab, count):
     def there():
         tasks = lab.tasks()
         return tasks if [task.status for task in tasks] == ["RUNNING"] * count else None
-    return {task.worker for task in wait_until(f"{count} run", there, 30)}
+    return {task.worker for task in wait_until(f"{count} run", there)}
 
 
 def test_tasks_go_elsewhere_while_it_lasts(lab, tmp_path):
     ecs = lab.client()
     ecs.create_cluster()
-    wait_until("both have told", lambda: "INSUFFICIENT_DATA" not in str(health(lab, lab.leader())), 30)
+    wait_until("both have told", lambda: "INSUFFICIENT_DATA" not in str(health(lab, lab.leader())))
     if "IMPAIRED" in str(health(lab, lab.leader())):
         pytest.skip("this machine's disk is nearly full")
     images = lab.directory / "w1" / "images"

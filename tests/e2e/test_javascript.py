@@ -28,7 +28,7 @@ def calls(lab):
         environment = {"PATH": os.environ["PATH"], "AWS_REGION": harness.REGION, "AWS_ACCESS_KEY_ID": key["AccessKeyId"],
                        "AWS_SECRET_ACCESS_KEY": secret, "AWS_EC2_METADATA_DISABLED": "true"}
         done = subprocess.run(["node", CALL, lab.endpoint], input=json.dumps(asked), env=environment, stdout=subprocess.PIPE,
-                              text=True, check=True, timeout=120)
+                              text=True, check=True, timeout=harness.HANG_S)
         return json.loads(done.stdout)
     return make
 

@@ -1,5 +1,11 @@
 """SIGKILL of the leading manager under load: nothing acknowledged is lost, no task notices."""
+import pytest
+
 from harness import Writers, on_every_manager, wait_until
+
+pytestmark = pytest.mark.gate
+
+LAB = ("--workers", "6")
 
 
 def test_kill_leader(lab):
@@ -15,21 +21,21 @@ def test_kill_leader(lab):
 
     assert writers.missing == []
     assert lab.identities(lab.wait_serving(6)) == before
-    wait_until("the killed manager runs", lambda: lab.managers()[leader]["state"] == "running", 10)
+    wait_until("the killed manager runs", lambda: lab.managers()[leader]["state"] == "running")
     on_every_manager(lab, writers.acknowledged)
 
 
 def test_three_leaders_in_a_row(lab):
     before = lab.identities(lab.web(6))
-    term = lab.status()["term"]
+    term = lab.term()
     with Writers(lab, prefix="row") as writers:
         for _ in range(3):
             leader = lab.leader()
             lab.cais("kill", leader)
             writers.wait_for(20)
             lab.cais("start", leader)
-            wait_until("it runs again", lambda name=leader: lab.managers()[name]["state"] == "running", 10)
-    assert lab.status()["term"] >= term + 3
+            wait_until("it runs again", lambda name=leader: lab.managers()[name]["state"] == "running")
+    assert lab.term() >= term + 3
     assert writers.missing == []
     on_every_manager(lab, writers.acknowledged)
     assert lab.identities(lab.wait_serving(6)) == before

@@ -1,13 +1,19 @@
 """SIGKILL of a worker: its tasks run elsewhere, and nothing runs twice when it comes back."""
 import time
 
-from harness import processes_of_tasks, wait_until, worker_of
+import pytest
+
+from harness import HANG_S, processes_of_tasks, wait_until, worker_of
+
+pytestmark = pytest.mark.gate
+
+LAB = ("--workers", "6")
 
 
 def let_pass(seconds):
     """What must not happen has time to."""
     began = time.monotonic()
-    wait_until("time has passed", lambda: time.monotonic() - began >= seconds, seconds + 5)
+    wait_until("time has passed", lambda: time.monotonic() - began >= seconds)
 
 
 def no_strays(lab, known):
@@ -27,16 +33,16 @@ def test_kill_worker(lab):
     def moved():
         tasks = lab.tasks()
         return len(tasks) == 6 and on_victim.isdisjoint(task.id for task in tasks)
-    wait_until("its tasks are replaced", moved, 15)
+    wait_until("its tasks are replaced", moved)
     # The other worker of the same zone takes them: two in each zone is possible, so it is best.
     second = lab.wait_serving(6, zones=(2, 2, 2))
     assert first[0].worker not in {task.worker for task in second}
     assert lab.identities([task for task in second if task.id in untouched]) == untouched
 
     lab.cais("start", victim)
-    wait_until("the worker is back", lambda: lab.workers()[victim]["state"] == "running", 15)
+    wait_until("the worker is back", lambda: lab.workers()[victim]["state"] == "running")
     known = {task.id for task in first + second}
-    wait_until("what it left running is gone", lambda: no_strays(lab, known), 20)
+    wait_until("what it left running is gone", lambda: no_strays(lab, known))
     assert {task.id for task in lab.wait_serving(6)} == {task.id for task in second}
 
     lab.client().update_service(service="web", desiredCount=12)
@@ -51,25 +57,27 @@ def test_a_paused_worker_is_replaced_and_then_obeys(lab):
     on_victim = {task.id for task in before if task.worker == before[0].worker}
 
     lab.cais("stop", victim)
-    wait_until("its tasks are replaced", lambda: on_victim.isdisjoint(t.id for t in lab.tasks()), 15)
+    wait_until("its tasks are replaced", lambda: on_victim.isdisjoint(t.id for t in lab.tasks()))
     after = lab.wait_serving(6, zones=(2, 2, 2))
     lab.cais("cont", victim)
     known = {task.id for task in before + after}
-    assert wait_until("the replaced ones are gone", lambda: no_strays(lab, known), 20)
+    assert wait_until("the replaced ones are gone", lambda: no_strays(lab, known))
 
 
 def test_a_worker_that_stands_still_for_a_moment_keeps_its_tasks(lab, monkeypatch):
+    """It wakes to find that its pull has timed out. tests/sim/stories/paused_agent.sim has pauses close to the limit."""
     lab.down()
-    monkeypatch.setenv("CAIS_WORKER_LOST_MS", "6000")  # A pull is then held for 2 s, and is late after 3.
-    lab.up()
+    monkeypatch.setenv("CAIS_WORKER_LOST_MS", str(1000 * max(HANG_S, 30)))  # A pull is then held for 10 s, and is late after 11.
+    lab.up(*LAB)
     lab.web(6)
     tasks = lab.wait_serving(6, zones=(2, 2, 2)) # Otherwise some go on to a zone whose workers came late.
     before = lab.identities(tasks)
-    victim = worker_of(lab, tasks[0])
+    victim, ecs = worker_of(lab, tasks[0]), lab.client()
 
-    for still, then in ((3.0, 6.3), (3.0, 6.9)):  # Together with the pull before, shorter than a worker is waited for.
+    for _ in range(2):
         lab.cais("stop", victim)
-        let_pass(still)
+        let_pass(11)
         lab.cais("cont", victim)
-        let_pass(then)
+        arn = ecs.start_task(taskDefinition="web", containerInstances=[tasks[0].worker])["tasks"][0]["taskArn"]
+        wait_until("it pulls and reports again", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING")
         assert lab.identities(lab.wait_serving(6)) == before

@@ -5,7 +5,11 @@ import signal
 import socket
 import subprocess
 
-from harness import CAIS, Lab, processes_naming, wait_until
+import pytest
+
+from harness import CAIS, HANG_S, Lab, processes_naming, wait_until
+
+pytestmark = pytest.mark.gate
 
 
 def refused(done, *words):
@@ -30,7 +34,7 @@ def test_status_as_json(lab):
         status = lab.status()
         return status["leader"] and all(m["role"] in ("leader", "follower") for m in status["managers"]) and status
 
-    status = wait_until("all managers have their roles", settled, 20)
+    status = wait_until("all managers have their roles", settled)
     assert status["endpoint"] == lab.endpoint
     assert status["leader"] in {m["name"] for m in status["managers"]}
     assert [m["name"] for m in status["managers"]] == ["m1", "m2", "m3"]
@@ -54,7 +58,7 @@ def test_a_stopped_manager_has_no_role(lab):
     shown = lab.managers()[stopped]
     lab.cais("cont", stopped)
     assert (shown["state"], shown["role"]) == ("stopped", "unknown")
-    wait_until("it follows", lambda: lab.managers()[stopped]["role"] in ("follower", "leader"), 10)
+    wait_until("it follows", lambda: lab.managers()[stopped]["role"] in ("follower", "leader"))
 
 
 def test_unknown_nodes_and_zones(lab):
@@ -91,7 +95,7 @@ def test_a_lab_whose_daemon_was_killed(fresh_lab):
     fresh_lab.up("--workers", "1")
     daemon = json.loads((fresh_lab.directory / "lab.json").read_text())["daemon"]["pid"]
     os.kill(daemon, signal.SIGKILL)
-    wait_until("it does not answer", lambda: fresh_lab.cais("status", check=False).returncode != 0, 5)
+    wait_until("it does not answer", lambda: fresh_lab.cais("status", check=False).returncode != 0)
     for words in (("status",), ("kill", "m1"), ("up",)):
         refused(fresh_lab.cais(*words, check=False), "daemon", "was killed", "`cais lab down`")
     fresh_lab.cais("down")
@@ -118,7 +122,7 @@ def test_down_and_up_again_keeps_the_state(fresh_lab, monkeypatch):
     assert processes_naming(str(fresh_lab.directory)) == []
     fresh_lab.up("--workers", "0")
     assert json.loads((fresh_lab.directory / "lab.json").read_text())["options"]["insecure_registry"] == "127.0.0.1:5000"
-    found = wait_until("it answers", lambda: fresh_lab.client().describe_clusters(clusters=["kept"]), 10)
+    found = wait_until("it answers", lambda: fresh_lab.client().describe_clusters(clusters=["kept"]))
     assert [c["status"] for c in found["clusters"]] == ["ACTIVE"]
 
 
@@ -131,7 +135,7 @@ def test_a_lab_comes_up_as_its_operator_left_it(fresh_lab):
     ecs.update_container_instances_state(containerInstances=drained, status="DRAINING")
     for order in ("zone fence us-east-1b", "workers remove w3", f"managers demote {held}", f"managers remove {removed}"):
         # The leader refuses a change of members while it makes one of its own.
-        wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0, 30)
+        wait_until(order, lambda: lab.verb(*order.split(), "--dir", lab.directory / leader).returncode == 0)
     lab.cais("down")
     lab.up()
     assert lab.managers()[held]["member"] == "standby"
@@ -145,17 +149,17 @@ def test_up_returns_when_the_workers_are_back(fresh_lab):
     ecs = fresh_lab.client()
     ecs.create_cluster()
     fresh_lab.cais("capacity", "grow", "default", "own", "1")
-    wait_until("the spare worker has joined", lambda: len(ecs.list_container_instances()["containerInstanceArns"]) == 3, 20)
+    wait_until("the spare worker has joined", lambda: len(ecs.list_container_instances()["containerInstanceArns"]) == 3)
     fresh_lab.cais("down")
     fresh_lab.up()
-    assert wait_until("a leader", lambda: (status := fresh_lab.status())["leader"] and status, 20)["workers_awaited"] == 0
+    assert wait_until("a leader", lambda: (status := fresh_lab.status())["leader"] and status)["workers_awaited"] == 0
 
 
 def test_help_of_every_verb():
     verbs = ("up", "status", "kill", "stop", "cont", "start", "cut", "heal", "delay", "fail-zone", "restore-zone", "down")
     for verb in verbs:
-        done = subprocess.run([CAIS, "lab", verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=10)
+        done = subprocess.run([CAIS, "lab", verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
         assert done.returncode == 0 and f"cais lab {verb}" in done.stdout
     for verb in ("manager", "worker", "lab", "status", "logs", "storage", "version"):
-        done = subprocess.run([CAIS, verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=10)
+        done = subprocess.run([CAIS, verb, "--help"], stdout=subprocess.PIPE, text=True, timeout=HANG_S)
         assert done.returncode == 0 and f"cais {verb}" in done.stdout

@@ -44,7 +44,7 @@ def described(lab, task):
 
 
 def ended(lab, task):
-    return wait_until(f"{task} has stopped", lambda: (now := described(lab, task))["lastStatus"] == "STOPPED" and now, 30)
+    return wait_until(f"{task} has stopped", lambda: (now := described(lab, task))["lastStatus"] == "STOPPED" and now)
 
 
 def start(lab, name, image, **more):
@@ -61,7 +61,7 @@ def start(lab, name, image, **more):
 def running(lab, name, but=()):
     gone = {task.id for task in but}
     return wait_until(f"a new task of {name} runs", lambda: [
-        task for task in lab.tasks(service=name) if task.status == "RUNNING" and task.id not in gone], 30)[0]
+        task for task in lab.tasks(service=name) if task.status == "RUNNING" and task.id not in gone])[0]
 
 
 @pytest.fixture(autouse=True)
@@ -86,23 +86,23 @@ def service(lab, image):
     name = "plain" if image == "busybox" else "boxed"
     yield name
     lab.client().delete_service(service=name, force=True)
-    wait_until("it is gone", lambda: lab.service(name)["status"] == "INACTIVE", 30)
+    wait_until("it is gone", lambda: lab.service(name)["status"] == "INACTIVE")
 
 
 def test_a_stopped_task_is_a_hung_program(lab, image, service):
     task = start(lab, service, image)
-    pids = [task.runtime_id, *wait_until("its two children", lambda: len(found := sleepers(task)) == 2 and found, 10)]
+    pids = [task.runtime_id, *wait_until("its two children", lambda: len(found := sleepers(task)) == 2 and found)]
     assert says(lab, f"stop {service} in {task.zone[-1]}") == f"1 task of {service} in {task.zone} hangs (pid {task.runtime_id})\n"
-    wait_until("all hang", lambda: all(hangs(pid) for pid in pids), 10)
+    wait_until("all hang", lambda: all(hangs(pid) for pid in pids))
     assert "goes on" in lab.cais("cont", f"one of {service}").stdout
     assert not any(hangs(pid) for pid in pids) and lab.status()["faults"] == []
 
     says(lab, f"inject pause {service}")
-    wait_until("it hangs", lambda: hangs(task.runtime_id), 10)
+    wait_until("it hangs", lambda: hangs(task.runtime_id))
     lab.client().stop_task(task=task.arn)
     assert ended(lab, task)["containers"][0]["exitCode"] == 137
     later = running(lab, service, but=[task])
-    wait_until("the next one hangs too", lambda: hangs(later.runtime_id), 10)
+    wait_until("the next one hangs too", lambda: hangs(later.runtime_id))
     says(lab, "heal pause")
     assert not hangs(later.runtime_id)
 
@@ -121,7 +121,7 @@ def test_memory_runs_out(lab, image, service):
     container = ended(lab, task)["containers"][0]
     assert (container["exitCode"], container["reason"]) == (137, "OutOfMemoryError: Container killed due to memory usage")
     wait_until("its control groups are gone", lambda: all(
-        path.name != f"cais-{task.id}" for path in harness.paths_below("/sys/fs/cgroup")), 10)
+        path.name != f"cais-{task.id}" for path in harness.paths_below("/sys/fs/cgroup")))
 
 
 def test_a_new_lab_can_do_what_was_said_before_it_was_there(lab, tmp_path):
@@ -137,7 +137,7 @@ def test_a_bad_version_fails_and_is_taken_back(lab, image, service):
     assert "already" in refusal(lab, f"inject bad-version {service}")
     wait_until("a task of it fails", lambda: any(
         each.definition != task.definition and each.raw.get("stopCode") == "TaskFailedToStart"
-        for each in lab.tasks(service=service, desired="STOPPED")), 30)
+        for each in lab.tasks(service=service, desired="STOPPED")))
     assert f"goes back to {task.definition}" in says(lab, "heal bad-version")
     assert lab.service(service)["taskDefinition"].endswith(task.definition)
     assert lab.client().describe_task_definition(taskDefinition=family)["taskDefinition"]["revision"] == int(revision)
@@ -147,13 +147,13 @@ def test_crash_loops_go_on_until_they_are_healed(lab):
     first = start(lab, "crashes", "busybox")
     says(lab, "inject crash-loop one of crashes every 200ms")
     wait_until("two have crashed", lambda: sum(
-        each.raw["containers"][0].get("exitCode") == 137 for each in lab.tasks(service="crashes", desired="STOPPED")) >= 2, 30)
+        each.raw["containers"][0].get("exitCode") == 137 for each in lab.tasks(service="crashes", desired="STOPPED")) >= 2)
     assert ended(lab, first)
     lab.client().delete_service(service="crashes", force=True)
 
     manager, pids = lab.followers()[0], set()
     says(lab, f"inject crash-loop {manager} every 400ms")
-    wait_until("it has had two more lives", lambda: pids.add(lab.managers()[manager]["pid"]) or len(pids - {None}) >= 2, 30, every=0.02)
+    wait_until("it has had two more lives", lambda: pids.add(lab.managers()[manager]["pid"]) or len(pids - {None}) >= 2, every=0.02)
     says(lab, "heal crash-loop")
     assert dead(lab) == set()
 
@@ -192,7 +192,7 @@ def test_spot_capacity_is_taken_back_with_notice(lab):
     worker, = (name for name, each in lab.workers().items() if each["zone"] == task.zone)
     assert f"{worker} is reclaimed" in says(lab, "inject reclaim-spot spot notice 1s")
     assert ended(lab, task)["stopCode"] == "SpotInterruption"
-    wait_until("the machine is off", lambda: dead(lab) == {worker}, 30)
+    wait_until("the machine is off", lambda: dead(lab) == {worker})
     says(lab, "heal reclaim-spot")
     assert dead(lab) == set()
     assert lab.client().describe_container_instances(containerInstances=[task.worker])["containerInstances"][0]["status"] == "ACTIVE"
@@ -202,7 +202,7 @@ def test_spot_capacity_is_taken_back_with_notice(lab):
 def test_machines_reboot_in_turn(lab):
     before = nodes(lab)
     says(lab, "inject rolling-reboot zone:c every 400ms")
-    wait_until("it is over", lambda: lab.status()["faults"] == [] and not dead(lab), 30)
+    wait_until("it is over", lambda: lab.status()["faults"] == [] and not dead(lab))
     assert {name for name, node in nodes(lab).items() if node["pid"] != before[name]["pid"]} == {"m3", "w3"}
     turns = [line.split()[-3:-1] for line in (lab.directory / "lab.log").read_text().splitlines() if " node." in line][-4:]
     assert turns == [[event, f"node={name}"] for name in ("m3", "w3") for event in ("node.killed", "node.started")]
@@ -222,7 +222,7 @@ def test_zones_fail_and_brown_out(lab):
     says(lab, "heal brown-out")
     assert lab.status()["faults"] == []
 
-    said = wait_until("the leader's zone fails", lambda: lab.cais("fail-zone", "of", "leader", check=False).stdout, 20)
+    said = wait_until("the leader's zone fails", lambda: lab.cais("fail-zone", "of", "leader", check=False).stdout)
     zone = said.splitlines()[-1].split()[0]
     assert dead(lab) == {name for name, node in nodes(lab).items() if node["zone"] == zone}
     says(lab, f"restore-zone {zone}")

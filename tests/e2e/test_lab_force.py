@@ -140,7 +140,7 @@ def strike(lab, rng, pids, most_s):
     """At a moment within this time, kill or stop these processes."""
     lab.traces.note()
     steps = iter(range(rng.randrange(10)))
-    wait_until("the moment", lambda: next(steps, None) is None, 60, every=most_s / 10)
+    wait_until("the moment", lambda: next(steps, None) is None, every=most_s / 10)
     for pid in filter(None, pids):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, rng.choice((signal.SIGKILL, signal.SIGSTOP)))
@@ -158,7 +158,7 @@ def fill(lab, image):
         ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=3)
     serve(lab, image)
     lab.cais("open", "web", "--port", str(lab.port + 5), check=bool(shutil.which("haproxy")))
-    wait_until("all run", lambda: all(lab.service(name)["runningCount"] == 3 for name in ("plain", "boxed")), 60)
+    wait_until("all run", lambda: all(lab.service(name)["runningCount"] == 3 for name in ("plain", "boxed")))
 
 
 def test_every_kind_of_fault_is_in_the_story(tmp_path):
@@ -186,7 +186,7 @@ def test_a_daemon_is_struck_among_faults_and_so_is_down(victim, image, seed):
 def test_up_is_struck(victim, seed):
     rng = random.Random(seed)
     up = begin(victim, "up", "--api", f"127.0.0.1:{victim.port}", *SMALL)
-    wait_until("it has begun", (victim.directory / "lab.lock").exists, 60, every=0.001)
+    wait_until("it has begun", (victim.directory / "lab.lock").exists, every=0.001)
     strike(victim, rng, [up.pid], rng.choice((0.005, 0.05, 0.5)))
     with contextlib.suppress(FileNotFoundError):
         strike(victim, rng, [daemon_of(victim)], 0.05)
@@ -200,7 +200,7 @@ def test_a_lab_whose_daemon_hung_comes_up_as_it_was(victim):
         victim.cais("down", "--force")
     assert harness.processes_naming(f"{victim.directory}/") == []
     victim.up()
-    assert wait_until("it answers", lambda: victim.client().describe_clusters(clusters=["kept"])["clusters"], 10)
+    assert wait_until("it answers", lambda: victim.client().describe_clusters(clusters=["kept"])["clusters"])
 
 
 def test_a_directory_of_other_files_is_left_alone(tmp_path):

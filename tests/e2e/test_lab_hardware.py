@@ -38,7 +38,7 @@ def log(lab, node):
 
 
 def says(lab, node, text, since=0):
-    wait_until(f"{node} says {text}", lambda: text in log(lab, node)[since:], 40)
+    wait_until(f"{node} says {text}", lambda: text in log(lab, node)[since:])
 
 
 def serve(lab, name, count, command, image="none"):
@@ -52,14 +52,14 @@ def serve(lab, name, count, command, image="none"):
     def running():
         tasks = [task for task in lab.tasks(service=name) if task.status == "RUNNING"]
         return len(tasks) == count and [task.id for task in tasks]
-    return wait_until(f"{name} runs", running, 30)
+    return wait_until(f"{name} runs", running)
 
 
 def ask(task, trial):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as door:
         door.bind("")
-        door.settimeout(20 * harness.PATIENCE)
-        wait_until("the task listens", lambda: door.connect_ex(f"\0probe-{task}") == 0, 30)
+        door.settimeout(harness.HANG_S)
+        wait_until("the task listens", lambda: door.connect_ex(f"\0probe-{task}") == 0)
         door.send(trial.encode())
         return door.recv(64).decode()
 
@@ -78,7 +78,7 @@ def probes(lab):
 def catches_up(lab, manager, name):
     lab.client().create_cluster(clusterName=name)
     client = lab.client(lab.managers()[manager]["api"], stale=True)
-    wait_until(f"{manager} has the write", lambda: harness.absent_clusters(client, [name]) == set(), 40)
+    wait_until(f"{manager} has the write", lambda: harness.absent_clusters(client, [name]) == set())
 
 
 # ---- tasks
@@ -111,10 +111,10 @@ def test_the_clocks_of_tasks(lab, probes):
     lab.cais("heal")
     inject(lab, "clock-jump probe 1h every 300ms")
     for hours in (1, 0, 1):
-        wait_until(f"it is {hours} h ahead", lambda hours=hours: round(ahead_s(probes[0]) / 3600) == hours, 20, every=0.02)
+        wait_until(f"it is {hours} h ahead", lambda hours=hours: round(ahead_s(probes[0]) / 3600) == hours, every=0.02)
     lab.cais("heal")
     inject(lab, "time-server-down probe 10min")
-    wait_until("it has drifted", lambda: ahead_s(probes[0]) > 100, 20)
+    wait_until("it has drifted", lambda: ahead_s(probes[0]) > 100)
     lab.cais("heal")
     assert round(ahead_s(probes[0]) / 100) == 0
 
@@ -134,7 +134,7 @@ def test_each_process_gets_its_own_limit_back(lab):
 
     def limits():
         return {resource.prlimit(pid, resource.RLIMIT_NOFILE)[0] for pid, _ in harness.processes_of_tasks()[task]}
-    wait_until("both have their limits", lambda: limits() >= {100, 200}, 20)
+    wait_until("both have their limits", lambda: limits() >= {100, 200})
     inject(lab, "no-descriptors modest")
     lab.cais("heal")
     assert limits() >= {100, 200}
@@ -142,26 +142,26 @@ def test_each_process_gets_its_own_limit_back(lab):
 
 def test_a_program_that_starts_later_is_named(lab, tmp_path):
     program, gate = tmp_path / "gopher", tmp_path / "gate"
-    subprocess.run(["objcopy", "--add-section", f".go.buildinfo={PROBE}", "/usr/bin/sleep", program], check=True, timeout=20)
+    subprocess.run(["objcopy", "--add-section", f".go.buildinfo={PROBE}", "/usr/bin/sleep", program], check=True, timeout=harness.HANG_S)
     os.mkfifo(gate)
     serve(lab, "late", 1, ["sh", "-c", f"read go < {gate}; exec {program} 600"])
     assert "not reached" not in inject(lab, "clock-ahead late 1h")
     gate.write_text("\n")
-    wait_until("it is logged", lambda: "gopher is written in Go" in (lab.directory / "lab.log").read_text(), 20)
+    wait_until("it is logged", lambda: "gopher is written in Go" in (lab.directory / "lab.log").read_text())
     assert "gopher is written in Go" in lab.cais("heal").stdout
 
 
 def test_the_library_needs_only_what_glibc_and_musl_both_have(lab):
     listed = subprocess.run(["nm", "-Duj", lab.directory / "hardware" / "preload.so"], stdout=subprocess.PIPE, text=True,
-                            check=True, timeout=20).stdout.split()
+                            check=True, timeout=harness.HANG_S).stdout.split()
     assert "dlsym" in listed and [name for name in listed if name.startswith("_") or "@" in name] == ["__errno_location"]
 
 
 def test_the_library_passes_calls_on_to_others_such_as_sanitizers(lab, tmp_path):
-    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", tmp_path / "other.so"], text=True, check=True, timeout=60,
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", tmp_path / "other.so"], text=True, check=True, timeout=harness.HANG_S,
                    input="int getpid(void); int pthread_cond_timedwait(void) { return getpid() ? 42 : 0; }")
     waits = "import ctypes, sys; sys.exit(ctypes.CDLL(None).pthread_cond_timedwait(*map(ctypes.create_string_buffer, [64] * 3)))"
-    assert subprocess.run([sys.executable, "-S", "-c", waits], timeout=60, env={
+    assert subprocess.run([sys.executable, "-S", "-c", waits], timeout=harness.HANG_S, env={
         "LD_PRELOAD": f"{lab.directory}/hardware/preload.so {tmp_path}/other.so"}).returncode == 42
 
 
@@ -175,7 +175,7 @@ def test_the_list_of_faults_says_what_this_lab_misses(lab, tmp_path):
     assert "with a space" in described(lab, "slow-disk", "--dir", tmp_path / "my lab")["why_not"]
     if not harness.no_containers():  # So it may mount.
         asks = 'mount -t tmpfs -o noexec none "$1" && "$0" lab faults --dir "$1/no/lab"'
-        assert "mounted with noexec" in subprocess.check_output(["unshare", "--mount", "sh", "-c", asks, harness.CAIS, tmp_path], text=True, timeout=60)
+        assert "mounted with noexec" in subprocess.check_output(["unshare", "--mount", "sh", "-c", asks, harness.CAIS, tmp_path], text=True, timeout=harness.HANG_S)
 
 
 def test_a_static_program_is_named(lab):
@@ -195,7 +195,7 @@ def test_tasks_of_an_ordinary_lab_get_no_library(fresh_lab):
     (fresh_lab.directory / "hardware" / "preload.so").unlink()
     fresh_lab.cais("kill", "m1")
     fresh_lab.cais("start", "m1")
-    wait_until("it answers", fresh_lab.client().list_clusters, 30)
+    wait_until("it answers", fresh_lab.client().list_clusters)
     assert "m1 has not loaded the lab's library" in inject(fresh_lab, "slow-disk m1", check=False)
 
 
@@ -222,10 +222,10 @@ def test_full_disks_refuse_writes_and_reads_go_on(lab):
     pids = {name: manager["pid"] for name, manager in lab.managers().items()}
     for name in pids:
         inject(lab, f"full-disk {name}")
-    wait_until("writes are refused for the disk", refusal, 40, every=0.01)
+    wait_until("writes are refused for the disk", refusal, every=0.01)
     assert lab.client().list_clusters()["clusterArns"]
     lab.cais("heal")
-    wait_until("writes are taken again", lambda: lab.client().create_cluster(clusterName="roomy"), 30)
+    wait_until("writes are taken again", lambda: lab.client().create_cluster(clusterName="roomy"))
     assert {name: manager["pid"] for name, manager in lab.managers().items()} == pids
 
 
@@ -236,7 +236,7 @@ def test_a_manager_ends_on_a_dead_disk_and_heal_starts_it(lab):
     lab.cais("kill", "w2")
     lab.client().create_cluster(clusterName="without")
     says(lab, victim, "Input/output error: the disk failed")
-    wait_until("it has ended", lambda: lab.managers()[victim]["state"] == "dead", 30)
+    wait_until("it has ended", lambda: lab.managers()[victim]["state"] == "dead")
     lab.cais("heal")
     catches_up(lab, victim, "with")
     assert lab.workers()["w2"]["state"] == "dead", "what was killed stays dead"
@@ -247,7 +247,7 @@ def test_a_manager_whose_disk_is_healed_waits_for_its_power(lab):
     victim = lab.followers()[0]
     inject(lab, f"dead-disk {victim}")
     lab.client().create_cluster(clusterName="dark")
-    wait_until("it has ended", lambda: lab.managers()[victim]["state"] == "dead", 30)
+    wait_until("it has ended", lambda: lab.managers()[victim]["state"] == "dead")
     inject(lab, f"outage {victim}")
     lab.cais("heal", "dead-disk")
     assert not lab.managers()[victim]["pid"]
@@ -264,9 +264,9 @@ def test_a_worker_with_a_wrong_clock_is_impaired(lab):
 
     inject(lab, "clock-ahead w1 10min")
     says(lab, "w1", "worker.clock_off")
-    wait_until("it is impaired", lambda: health() == "IMPAIRED", 40)
+    wait_until("it is impaired", lambda: health() == "IMPAIRED")
     lab.cais("heal")
-    wait_until("it is well", lambda: health() == "OK", 40)
+    wait_until("it is well", lambda: health() == "OK")
 
 
 def test_a_manager_without_descriptors_takes_no_client(lab):
@@ -280,7 +280,7 @@ def test_a_manager_without_descriptors_takes_no_client(lab):
             return None
 
     inject(lab, f"no-descriptors {victim}")
-    wait_until("it does not answer", lambda: not answers(), 20)
+    wait_until("it does not answer", lambda: not answers())
     lab.cais("heal")
     catches_up(lab, victim, "descriptors")
     assert lab.managers()[victim]["pid"] == pid
@@ -291,7 +291,7 @@ def test_expired_certificates_are_replaced(lab, probes):
     before = {node: len(log(lab, node)) for node in (victim, "w1")}
     processes = harness.processes_of_tasks()
     for node in before:
-        wait_until(f"{node} has joined", lambda node=node: "ran out a day ago" in inject(lab, f"expire-certificate {node}", check=False), 20)
+        wait_until(f"{node} has joined", lambda node=node: "ran out a day ago" in inject(lab, f"expire-certificate {node}", check=False))
     says(lab, victim, "certificate.expired", before[victim])
     says(lab, victim, "by=itself", before[victim])
     assert any("certificate has expired" in log(lab, node) for node in lab.managers())
@@ -304,7 +304,7 @@ def test_expired_certificates_are_replaced(lab, probes):
 
 def with_libraries(*programs):
     """A layer with these programs of this machine, and what they load."""
-    named = subprocess.run(["ldd", *programs], stdout=subprocess.PIPE, text=True, check=True, timeout=20).stdout
+    named = subprocess.run(["ldd", *programs], stdout=subprocess.PIPE, text=True, check=True, timeout=harness.HANG_S).stdout
     paths = {*programs, *re.findall(r"(/\S+) \(0x", named)}
     libc = pathlib.Path(next(path for path in paths if "/libc.so" in path))
     paths |= {str(libc.with_name(name)) for name in ("libdl.so.2", "libpthread.so.0")}
@@ -322,11 +322,11 @@ def test_a_container_is_reached(fresh_lab, tmp_path):
     script = "while /usr/bin/sleep 0.05; do : 2>&1 >/file && echo wrote; printf '%(year %Y)T\\n'; done"
     task, = serve(fresh_lab, "boxed", 1, ["/usr/bin/bash", "-c", script], image)
     output = fresh_lab.directory / "w1" / "tasks" / task / "main.stdout.log"
-    wait_until("it writes", lambda: "wrote" in output.read_text(), 20)
+    wait_until("it writes", lambda: "wrote" in output.read_text())
     assert "reached: 0 nodes, 1 task" in inject(fresh_lab, "full-disk boxed")
     inject(fresh_lab, "clock-ahead boxed 3000d")
-    wait_until("its disk is full", lambda: "No space left on device" in output.read_text(), 20)
-    wait_until("it is years later", lambda: max(map(int, re.findall(r"year (\d+)", output.read_text()))) > time.gmtime().tm_year + 5, 20)
+    wait_until("its disk is full", lambda: "No space left on device" in output.read_text())
+    wait_until("it is years later", lambda: max(map(int, re.findall(r"year (\d+)", output.read_text()))) > time.gmtime().tm_year + 5)
     fresh_lab.cais("heal")
     before = output.read_text().count("wrote")
-    wait_until("it writes again", lambda: output.read_text().count("wrote") > before, 20)
+    wait_until("it writes again", lambda: output.read_text().count("wrote") > before)

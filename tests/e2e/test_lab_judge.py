@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from harness import CAIS, processes_naming, wait_until
+from harness import CAIS, HANG_S, processes_naming, wait_until, without_deadlines
 
 LAB = ("--managers", "1", "--workers", "1", "--runtime", "hollow")
 
@@ -29,9 +29,9 @@ Server((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
 
 
 def run(directory, text, *words):
-    (directory / "story.lab").write_text(text)
+    (directory / "story.lab").write_text(without_deadlines(text))
     done = subprocess.run([str(word) for word in (CAIS, "lab", "run", directory / "story.lab", *words)], stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=240, env={**os.environ, "TMPDIR": str(directory)})
+                          capture_output=True, text=True, timeout=2 * HANG_S, env={**os.environ, "TMPDIR": str(directory)})
     assert processes_naming(str(directory)) == []
     return done
 
@@ -187,7 +187,7 @@ def test_a_value_that_no_client_wrote_is_not_linearizable(lab, tmp_path):
     with subprocess.Popen([CAIS, "lab", "run", tmp_path / "story.lab", "--dir", lab.directory], stdout=subprocess.PIPE, text=True) as running:
         for _ in range(30):  # Each time a read is as likely to come next as a write.
             [key] = wait_until("a client has written", lambda: [
-                tag["key"] for tag in ecs.list_tags_for_resource(resourceArn=cluster)["tags"] if tag["value"] != "999999999"], 60, every=0.01)
+                tag["key"] for tag in ecs.list_tags_for_resource(resourceArn=cluster)["tags"] if tag["value"] != "999999999"], every=0.01)
             ecs.tag_resource(resourceArn=cluster, tags=[{"key": key, "value": "999999999"}])
         ecs.register_task_definition(family="any", containerDefinitions=[{"name": "any", "image": "any", "memory": 32}])
         ecs.create_service(serviceName="poisoned", taskDefinition="any", desiredCount=0)

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from harness import CAIS
+from harness import CAIS, HANG_S, without_deadlines
 
-pytestmark = pytest.mark.skipif(not shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin"), reason="needs HAProxy")
+pytestmark = [pytest.mark.gate, pytest.mark.skipif(not shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin"), reason="needs HAProxy")]
 
 # It answers with what the services say whose addresses are in the variables that its arguments name.
 APP = """#!/usr/bin/python3
@@ -40,7 +40,7 @@ def test_a_front_finds_its_backs_also_after_deployments(shop):
     (shop.home / "cart.json").write_text(json.dumps({"containerDefinitions": [{
         "name": "cart", "image": "cart:1", "memory": 256, "command": ["./shop-app", "PRICES_URL"], "portMappings": [{"containerPort": 80}],
         "environment": [{"name": "PRICES_URL", "value": "http://127.0.0.1:1"}]}]}))
-    (shop.home / "shop.lab").write_text("""
+    (shop.home / "shop.lab").write_text(without_deadlines("""
         service prices count 1 runs shop-app
         service front count 1 calls stock-list calls prices runs shop-app STOCK_LIST_URL PRICES_URL
         service cart count 1 from cart.json calls prices
@@ -50,8 +50,8 @@ def test_a_front_finds_its_backs_also_after_deployments(shop):
         deploy stock-list runs VERSION=2 shop-app
         wait until every service stable within 90s
         wait until every task answers within 90s
-        """)
-    said = shop.cais("run", shop.home / "shop.lab", timeout=240).stdout
+        """))
+    said = shop.cais("run", shop.home / "shop.lab", timeout=2 * HANG_S).stdout
     assert len(re.findall(rf"STOCK_LIST_URL=http://[\d.]+:{shop.port + 5}\n", said)) == 2
     assert "stock-list:2 rolls out" in said
 

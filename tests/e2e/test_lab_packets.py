@@ -22,7 +22,6 @@ SERVE = "mkdir /tmp/www && echo hello >/tmp/www/index.html && exec httpd -f -p 8
 OUTSIDE = ("198.51.100.2", 80)
 LISTENER = 8080
 DELAY = 0.05
-PATIENCE = 20
 STAYS = [{"key": "cais:lost-after", "value": "never"}]  # On a busy machine a worker may be silent for long.
 MACHINE = "/proc/self/ns/net"
 
@@ -34,7 +33,7 @@ def socket_in(space, kind=socket.SOCK_STREAM):
         return socket.socket(type=kind)
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         made = thread.submit(make).result()
-    made.settimeout(PATIENCE)
+    made.settimeout(harness.HANG_S)
     return made
 
 
@@ -70,7 +69,7 @@ def has_delay(space, address, delay):
         took = request_time(space, address)
         assert took is None or took >= 4 * delay, (address, took)
         return took is not None and took < 4 * delay + 2 * DELAY
-    wait_until(f"{address} is {delay} s away", once, 60, every=0)
+    wait_until(f"{address} is {delay} s away", once, every=0)
 
 
 def is_silent(line):
@@ -81,7 +80,7 @@ def is_silent(line):
     except TimeoutError:
         return True
     finally:
-        line.settimeout(PATIENCE)
+        line.settimeout(harness.HANG_S)
 
 
 class Container:
@@ -105,7 +104,7 @@ def running(ecs, **which):
     def there():
         arns = ecs.list_tasks(**which)["taskArns"]
         return [task for task in (ecs.describe_tasks(tasks=arns)["tasks"] if arns else []) if task["lastStatus"] == "RUNNING"]
-    return Container(wait_until(f"{which} runs", there, 60)[0])
+    return Container(wait_until(f"{which} runs", there)[0])
 
 
 def in_zone(zone):
@@ -163,7 +162,7 @@ def fault(lab, words):
 
 
 def delay_every_way(lab, web, far, store, near, hosted):
-    of_a, of_b = wait_until("both zones have a load balancer", balancers, 60)
+    of_a, of_b = wait_until("both zones have a load balancer", balancers)
     by_connect = ("127.0.255.1", 80)
     ways = {
         "web far": [(far.space, web.address), (web.space, far.address), (far.space, by_connect)],
@@ -177,7 +176,7 @@ def delay_every_way(lab, web, far, store, near, hosted):
         def answers(space=space, address=address):
             with contextlib.suppress(OSError):
                 return request_time(space, address)
-        wait_until(f"{address} answers", answers, 60)
+        wait_until(f"{address} answers", answers)
     for ends, calls in ways.items():
         with fault(lab, f"delay {ends} 50ms") as said:
             assert "machine's network" in said or ends != "hosted"
@@ -212,7 +211,7 @@ def follow_a_new_task(lab, far, store):
         assert is_silent(store.query()) and far.query().recv(512)
         ecs.stop_task(task=store.arn)
         store = running(ecs, serviceName="store")
-        wait_until("it has rules", lambda: "cais-impair" in tables(store.space), 60)
+        wait_until("it has rules", lambda: "cais-impair" in tables(store.space))
         lab.cais("inject", "dns-down", "near")  # The answer comes when all rules are written.
         assert is_silent(store.query())
         has_delay(far.space, store.address, DELAY)
@@ -249,7 +248,7 @@ def kill_the_daemon(lab, web, far):
     assert "cais-impair" in tables(web.space) and "cais-impair" in tables(MACHINE)
     owner = subprocess.run(["ss", "-Hlxp", "src", f"{lab.directory}/control.sock"], stdout=subprocess.PIPE, text=True, check=True).stdout
     os.kill(int(owner.split("pid=")[1].split(",")[0]), signal.SIGKILL)
-    wait_until("the rules are gone", lambda: "cais-impair" not in tables(web.space) + tables(MACHINE), PATIENCE)
+    wait_until("the rules are gone", lambda: "cais-impair" not in tables(web.space) + tables(MACHINE))
     has_delay(far.space, web.address, 0)
 
 

@@ -8,11 +8,11 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
-from harness import CAIS, ROOT, processes_naming
+from harness import CAIS, HANG_S, ROOT, processes_naming, without_deadlines
 
 SVG = "{http://www.w3.org/2000/svg}"
 SMALL = "managers 1; zones 1; workers 1\n"
-HANG = SMALL + "service web count 2 stays; wait until every task of web answers\n{}\nexpect every task of web answers\n"
+HANG = SMALL + without_deadlines("service web count 2 stays; wait until every task of web answers\n{}\nexpect every task of web answers\n")
 
 
 @pytest.fixture
@@ -35,7 +35,7 @@ def start(project, line, **variables):
 
 def typed(project, line, **variables):
     with start(project, line, **variables) as running:
-        out, err = running.communicate(timeout=240)
+        out, err = running.communicate(timeout=2 * HANG_S)
     return subprocess.CompletedProcess(line, running.returncode, out, err)
 
 
@@ -98,7 +98,7 @@ def test_an_interrupted_run_writes_its_reports(project):
         assert any("wait until new" in line for line in running.stdout)
         running.send_signal(signal.SIGTERM)
         out = running.stdout.read()
-        assert running.wait(60) == 1
+        assert running.wait(HANG_S) == 1
     assert out.endswith("\n2 scenarios: 0 held, 0 did not, 1 interrupted, 1 not played\n")
     report = json.loads((project / "r.json").read_text())
     assert [one["outcome"] for one in report["scenarios"][0]["statements"]] == ["held", "interrupted"]

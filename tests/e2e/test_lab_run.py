@@ -7,7 +7,9 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
-from harness import CAIS, ROOT, Lab, processes_naming, wait_until
+from harness import CAIS, HANG_S, ROOT, Lab, processes_naming, wait_until, without_deadlines
+
+pytestmark = pytest.mark.gate
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -16,10 +18,10 @@ SVG = "{http://www.w3.org/2000/svg}"
 def run(tmp_path):
     """Run a scenario, given as text, and see that nothing is left of its lab."""
     def play(text, *words):
-        (tmp_path / "story.lab").write_text(text)
+        (tmp_path / "story.lab").write_text(without_deadlines(text))
         line = [CAIS, "lab", "run", tmp_path / "story.lab", *words]
         done = subprocess.run([str(w) for w in line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True, timeout=120, env={**os.environ, "TMPDIR": str(tmp_path)})
+                              stderr=subprocess.PIPE, text=True, timeout=HANG_S, env={**os.environ, "TMPDIR": str(tmp_path)})
         nothing_is_left(tmp_path)
         return done
     return play
@@ -75,7 +77,7 @@ def test_an_interrupted_run_clears_up(tmp_path):
                           env={**os.environ, "TMPDIR": str(tmp_path)}) as running:
         assert any("wait 10min" in line for line in running.stdout)
         running.send_signal(signal.SIGINT)
-        assert running.wait(60) == 1
+        assert running.wait(HANG_S) == 1
     nothing_is_left(tmp_path)
 
 
@@ -85,14 +87,14 @@ def test_nobody_has_to_read_to_the_end(tmp_path):
                           env={**os.environ, "TMPDIR": str(tmp_path)}) as running:
         assert running.stdout.readline().startswith("A lab starts in")
         running.stdout.close()
-        assert running.wait(60) == 0
+        assert running.wait(HANG_S) == 0
     nothing_is_left(tmp_path)
 
 
 def test_a_lab_that_runs_is_used_and_runs_on(lab, run, tmp_path):
     done = run("workers 6\nservice web count 3\nwait until web running 3\n", "--dir", lab.directory)
     assert done.returncode == 0, done.stdout + done.stderr
-    wait_until("its tasks run on", lambda: len(lab.tasks()) == 3, 10)
+    wait_until("its tasks run on", lambda: len(lab.tasks()) == 3)
     assert "the lab that runs has 6" in run("workers 2\nheal\n", "--dir", lab.directory).stderr
     assert "there is no service wbe; the cluster default has web" in run("expect wbe stable\n", "--dir", lab.directory).stdout
     nowhere = run("heal\n", "--dir", Lab(tmp_path / "nowhere").directory)

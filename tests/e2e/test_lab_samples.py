@@ -5,14 +5,14 @@ import subprocess
 
 import pytest
 
-from harness import CAIS, ROOT, processes_naming
+from harness import CAIS, HANG_S, ROOT, processes_naming, without_deadlines
 
 SAMPLES = ROOT / "docs" / "samples"
 ALL = sorted(SAMPLES.rglob("*.lab"))
 
 
 def run(directory, *files, **variables):
-    done = subprocess.run([CAIS, "lab", "run", *files], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300,
+    done = subprocess.run([CAIS, "lab", "run", *files], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=3 * HANG_S,
                           env={**os.environ, "TMPDIR": str(directory), **variables})
     assert processes_naming(str(directory)) == []
     return done
@@ -35,13 +35,14 @@ def test_all_can_be_read(tmp_path):
 
 @pytest.mark.parametrize("name", ["gray-leader", "dead-disk", "database-zone-lost"])
 def test_it_holds(tmp_path, name):
-    done = run(tmp_path, SAMPLES / "scenarios" / f"{name}.lab")
+    (tmp_path / f"{name}.lab").write_text(without_deadlines((SAMPLES / "scenarios" / f"{name}.lab").read_text()))
+    done = run(tmp_path, tmp_path / f"{name}.lab")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tmp_path):
     """The heart of cascading-restart.lab, without the check that must never fail, as it could on a busy machine."""
-    (tmp_path / "story.lab").write_text("""
+    (tmp_path / "story.lab").write_text(without_deadlines("""
         managers 1; zones 1; workers 1
         service back count 1
         wait until every task of back answers within 60s
@@ -49,13 +50,13 @@ def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tm
         wait until deep stable within 60s
         pause back
         wait until some task of deep restarted within 2min
-        """)
+        """))
     done = run(tmp_path, tmp_path / "story.lab")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_groups(tmp_path):
-    (tmp_path / "story.lab").write_text("""
+    (tmp_path / "story.lab").write_text(without_deadlines("""
         managers 1; zones 1; workers 1
         service back count 1
         service front count 1 calls back
@@ -65,7 +66,7 @@ def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_group
         load front 100/s
         wait 2s
         expect no task restarted
-        """)
+        """))
     done = run(tmp_path, tmp_path / "story.lab", CAIS_CGROUP="off")
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -28,8 +28,8 @@ def test_processes_stand_still_and_run_by_turns(lab):
     lab.cais("heal", "steal-cpu", "web")  # The other one goes on.
     for pid in (task.runtime_id, lab.managers()["m1"]["pid"]):
         for still in (True, False, True):
-            wait_until(f"{pid} stands still: {still}", lambda: stands_still(pid) == still, 20, every=0.007)
-    wait_until("it still answers", task.answers, 20)
+            wait_until(f"{pid} stands still: {still}", lambda: stands_still(pid) == still, every=0.007)
+    wait_until("it still answers", task.answers)
     lab.cais("heal")
     assert not stands_still(task.runtime_id)
 
@@ -39,7 +39,7 @@ def test_what_somebody_else_has_stopped_stays_stopped(lab):
     lab.cais("inject", "pause", "web")
     lab.cais("inject", "steal-cpu", "web")
     lab.cais("heal", "steal-cpu")
-    wait_until("it stands still", lambda: stands_still(pid), 20)
+    wait_until("it stands still", lambda: stands_still(pid))
     lab.cais("heal")
 
 
@@ -50,8 +50,8 @@ def grow(lab, directory, *orders):
     ecs = lab.client()
     ecs.register_task_definition(family="grows", containerDefinitions=[
         {"name": "main", "image": "none", "memory": 256, "command": [sys.executable, "-c", GROWS, str(directory)]}])
-    task = Task(wait_until("a place", lambda: ecs.run_task(taskDefinition="grows")["tasks"], 20)[0])
-    wait_until("it runs", (directory / "ready").exists, 30)
+    task = Task(wait_until("a place", lambda: ecs.run_task(taskDefinition="grows")["tasks"])[0])
+    wait_until("it runs", (directory / "ready").exists)
     assert "may grow by" in lab.cais("inject", "steal-memory", f"task:{task.id}").stdout
     for order in orders:
         lab.cais(order)
@@ -59,7 +59,7 @@ def grow(lab, directory, *orders):
 
     def container():
         return ecs.describe_tasks(tasks=[task.arn])["tasks"][0]["containers"][0]
-    wait_until("it has ended", lambda: "exitCode" in container(), 30)
+    wait_until("it has ended", lambda: "exitCode" in container())
     lab.cais("heal")
     return container()["exitCode"]
 

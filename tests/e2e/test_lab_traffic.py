@@ -17,7 +17,7 @@ import pytest
 import conftest
 import harness
 import talker
-from harness import PATIENCE, wait_until
+from harness import HANG_S, wait_until
 
 NOBODY = 65534
 SHORT_S = 0.15  # What does not come in this time is held.
@@ -28,12 +28,12 @@ class Talker:
 
     def __init__(self, home, task):
         self.task, self.path = task, home / task.id
-        wait_until("the task listens", self.path.exists, 30)
+        wait_until("the task listens", self.path.exists)
 
     def __call__(self, line):
         with socket.socket(socket.AF_UNIX) as orders:
-            orders.settimeout(60 * PATIENCE)
-            wait_until("the task takes orders", lambda: orders.connect_ex(str(self.path)) == 0, 30)
+            orders.settimeout(HANG_S)
+            wait_until("the task takes orders", lambda: orders.connect_ex(str(self.path)) == 0)
             orders.sendall(line.encode() + b"\n")
             return json.loads(orders.makefile().read())
 
@@ -49,7 +49,7 @@ class Talker:
 
     def is_quick(self, name, seconds, size=1):
         """A fault that is in force would make every try slower, however busy the machine is."""
-        return wait_until("a quick answer", lambda: self(f"echo({name!r}, {size})") < seconds, 30)
+        return wait_until("a quick answer", lambda: self(f"echo({name!r}, {size})") < seconds)
 
 
 @pytest.fixture(scope="module")
@@ -78,7 +78,7 @@ def serve(lab, name, count, port):
     """The service's tasks, by zone, and its load balancer's address."""
     said = lab.cais("serve", name, "--count", count, "--port", port, "--", sys.executable, lab.home / "talker.py", lab.home)
     host = re.search(r"http://([0-9.]+):", said.stdout)[1]
-    tasks = wait_until("its tasks", lambda: len(found := lab.tasks(service=name)) == count and found, 30)
+    tasks = wait_until("its tasks", lambda: len(found := lab.tasks(service=name)) == count and found)
     return [Talker(lab.home, task) for task in sorted(tasks, key=lambda task: task.zone)], (host, port)
 
 
@@ -102,12 +102,12 @@ def app(cast):
 def test_programs_see_connections_as_ever(lab, app):
     host, port = lab.db_a.at
     assert app("os.getuid()") != 0
-    assert app(f"dial('v6', '::ffff:{host}', {port}, 20)") == [f"::ffff:{host}", port]
+    assert app(f"dial('v6', '::ffff:{host}', {port}, 120)") == [f"::ffff:{host}", port]
     assert app("echo('v6', 100000)") > 0
     assert app(f"begin('c', {host!r}, {port})") == "EINPROGRESS"
-    assert app("outcome('c', 20)") == "connected"
+    assert app("outcome('c', 120)") == "connected"
     assert app("kept['c'].shutdown(socket.SHUT_WR) or hear('c')") == "EOFError"
-    for timeout in (None, 20):
+    for timeout in (None, 120):
         assert app(f"dial('c', '127.0.0.1', 1, {timeout})") == "ConnectionRefusedError"
 
 
@@ -126,13 +126,13 @@ def test_a_delay_reaches_open_and_new_connections(lab, app):
 
 def test_a_cut_holds_bytes_and_calls_until_it_is_healed(lab, app):
     lab.cais("cut", "tasks", "zone:a", "zone:b")
-    assert app.is_held("b") and app.is_quick("a", 20)
+    assert app.is_held("b") and app.is_quick("a", HANG_S)
     assert app(f"begin('c', *{lab.db_b.at})") == app(f"begin('gives up', *{lab.db_b.at})") == "EINPROGRESS"
     assert app(f"outcome('c', {SHORT_S})") == "waits"
     app("kept.pop('gives up').close()")
     lab.cais("heal")
     assert app("hear('b')") is None
-    assert app("outcome('c', 20)") == "connected" and app.is_quick("c", 20)
+    assert app("outcome('c', 120)") == "connected" and app.is_quick("c", HANG_S)
 
 
 def test_a_cut_of_one_way_lets_the_other_pass(lab, app):
@@ -141,11 +141,11 @@ def test_a_cut_of_one_way_lets_the_other_pass(lab, app):
         with outside.accept()[0] as peer:
             lab.cais("cut", "app", "outside", "for", "10min", "--one-way")
             peer.sendall(b"in")
-            assert app("hear('out', 2)") is None and app.is_held("out") and app.is_quick("a", 20)
+            assert app("hear('out', 2)") is None and app.is_held("out") and app.is_quick("a", HANG_S)
             with pytest.raises(BlockingIOError):
                 peer.recv(1, socket.MSG_DONTWAIT)
             lab.cais("heal")
-            peer.settimeout(20 * PATIENCE)
+            peer.settimeout(HANG_S)
             assert peer.recv(1) == b"x"
 
 
@@ -154,19 +154,19 @@ def test_a_call_that_is_refused_after_a_cut_fails(lab, app):
     assert app("begin('c', '127.0.0.1', 1)") == "EINPROGRESS"
     app.dial("itself", app.at)
     lab.cais("heal")
-    assert app("outcome('c', 20)") == "ECONNRESET"
+    assert app("outcome('c', 120)") == "ECONNRESET"
 
 
 def test_a_reset_breaks_what_is_open(lab, app):
     assert "connections reset" in lab.cais("reset", "app", f"task:{lab.db_b.task.id}").stdout
-    assert app("echo('b')") == "ConnectionResetError" and app.is_quick("a", 20)
+    assert app("echo('b')") == "ConnectionResetError" and app.is_quick("a", HANG_S)
     app.dial("b", lab.db_b.at)
-    assert app.is_quick("b", 20)
+    assert app.is_quick("b", HANG_S)
 
 
 def test_loss_stalls_a_stream_and_loses_nothing_of_it(lab, app):
     lab.cais("inject", "loss", "app", "db", "5%", "one-way")
-    wait_until("a stall", lambda: app("echo('a', 20000)") >= 0.2, 60)
+    wait_until("a stall", lambda: app("echo('a', 20000)") >= 0.2)
     lab.cais("inject", "loss", "app", "db", "100%")
     assert app.is_held("a")
     lab.cais("heal")
@@ -184,7 +184,7 @@ def test_the_connections_of_two_tasks_share_a_bandwidth(lab, app):
 def test_a_flapping_line_is_cut_and_passes_in_turn(lab, app):
     lab.cais("inject", "flap", "app", "db", "every", "400ms")
     for _ in range(2):
-        wait_until("it is cut", lambda: app.is_held("a"), 60)
+        wait_until("it is cut", lambda: app.is_held("a"))
         assert app("hear('a')") is None
 
 
@@ -198,12 +198,12 @@ def test_latencies_part_the_zones(lab, app):
 def test_a_load_balancer_s_calls_are_delayed(lab, app):
     def seconds():
         began = time.monotonic()
-        urllib.request.urlopen("http://%s:%d/" % lab.balancer, timeout=30 * PATIENCE).close()
+        urllib.request.urlopen("http://%s:%d/" % lab.balancer, timeout=HANG_S).close()
         return time.monotonic() - began
     lab.cais("delay", "balancer", "db", "50ms")
     assert seconds() >= 0.2  # A round trip to connect, and one to ask.
     lab.cais("heal")
-    wait_until("a quick answer", lambda: seconds() < 0.2, 30)
+    wait_until("a quick answer", lambda: seconds() < 0.2)
     app.dial("balancer", lab.balancer)
     lab.cais("reset", "app", "balancer")
     assert app("hear('balancer')") == "ConnectionResetError"
@@ -213,7 +213,7 @@ def test_a_command_beside_a_task_has_its_faults(lab, app):
     calls = f"import socket, time; t = time.monotonic(); socket.create_connection({lab.db_a.at}); print(time.monotonic() - t)"
     lab.cais("delay", "app", "db", "100ms")
     done = subprocess.run([lab.program, "exec", app.task.id, "--", sys.executable, "-c", calls], stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=60 * PATIENCE, env={**os.environ, "CAIS_LAB_DIR": lab.directory})
+                          capture_output=True, text=True, timeout=HANG_S, env={**os.environ, "CAIS_LAB_DIR": lab.directory})
     assert done.returncode == 0 and float(done.stdout) >= 0.2, done.stderr
 
 
@@ -223,7 +223,7 @@ def test_a_fault_says_that_it_misses_udp(lab, app):
         "name": "main", "image": "none", "memory": 16, "command": ["sleep", "600"],
         "portMappings": [{"containerPort": lab.port + 7, "protocol": "udp"}]}])
     ecs.create_service(serviceName="dns", taskDefinition="dns", desiredCount=1)
-    wait_until("it runs", lambda: [task for task in lab.tasks(service="dns") if task.status == "RUNNING"], 30)
+    wait_until("it runs", lambda: [task for task in lab.tasks(service="dns") if task.status == "RUNNING"])
     assert "UDP of plain processes passes" in lab.cais("cut", "app", "dns").stdout
     assert "UDP" not in lab.cais("cut", "app", "db").stdout
 
@@ -233,15 +233,15 @@ def test_a_task_that_is_ending_does_not_save_its_worker_s_memory(lab, app):
     ecs = lab.client()
     ecs.register_task_definition(family="ends", containerDefinitions=[{"name": "main", "image": "none", "memory": 16, "command": ["sleep", "600"]}])
     ecs.create_service(serviceName="ends", taskDefinition="ends", desiredCount=1)
-    task, = wait_until("it runs", lambda: [task for task in lab.tasks(service="ends") if task.status == "RUNNING"], 30)
+    task, = wait_until("it runs", lambda: [task for task in lab.tasks(service="ends") if task.status == "RUNNING"])
 
     def stat(pid):
         return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     supervisor = int(stat(task.runtime_id)[1])
     os.kill(supervisor, signal.SIGSTOP)
-    wait_until("its supervisor stands still", lambda: stat(supervisor)[0] == "T", 20)
+    wait_until("its supervisor stands still", lambda: stat(supervisor)[0] == "T")
     os.kill(int(task.runtime_id), signal.SIGKILL)
-    wait_until("its program has ended", lambda: stat(task.runtime_id)[0] == "Z", 20)
+    wait_until("its program has ended", lambda: stat(task.runtime_id)[0] == "Z")
     said = lab.cais("inject", "steal-memory", "*", "1%", check=False)
     os.kill(supervisor, signal.SIGCONT)
     assert "w1 may grow by" in said.stdout, said.stderr
@@ -265,9 +265,9 @@ def test_tasks_talk_on_without_the_daemon_and_down_leaves_no_relay(lab, cast):
     relay = int(pathlib.Path(f"/proc/{daemon}/stat").read_text().rpartition(")")[2].split()[1])
     lab.cais("cut", "app", "db")
     os.kill(daemon, signal.SIGKILL)
-    assert app.is_quick("a", 20)
+    assert app.is_quick("a", HANG_S)
     app.dial("c", lab.db_b.at)
-    wait_until("down", lambda: lab.cais("down", check=False).returncode == 0, 30)
+    wait_until("down", lambda: lab.cais("down", check=False).returncode == 0)
     assert not os.path.exists(f"/proc/{relay}/exe")
 
 
@@ -277,7 +277,7 @@ def test_latencies_of_the_lab_itself_outlast_a_heal(lab):
     assert "a-b=100ms" in lab.up("--latencies", "a-b=100ms").stdout
     lab.cais("heal")
     with socket.socket() as call:  # As the worker of zone b calls the manager.
-        call.settimeout(30 * PATIENCE)
+        call.settimeout(HANG_S)
         call.bind(("127.2.2.1", 0))
         began = time.monotonic()
         call.connect(("127.1.101.1", lab.port))

@@ -86,22 +86,22 @@ def test_a_pattern_that_takes_too_long_is_refused(lab):
 
 
 def test_each_event_counts_once_though_the_leader_dies(lab, task):
-    wait_until("the first lines are counted", lambda: counted(lab, "/0")[0], 30)
+    wait_until("the first lines are counted", lambda: counted(lab, "/0")[0])
     lab.cais("kill", lab.leader())
-    wait_until("all lines are there", lambda: events(lab, "%^GET /[01] %") == WRITTEN, 30)
+    wait_until("all lines are there", lambda: events(lab, "%^GET /[01] %") == WRITTEN)
     logs = lab.client(service="logs")
     logs.create_log_stream(logGroupName=GROUP, logStreamName="put")
     logs.put_log_events(logGroupName=GROUP, logStreamName="put", logEvents=[{"timestamp": int(time.time() * 1000), "message": "GET /put 7"}] * 300)
-    wait_until("all is counted", lambda: all(counted(lab, path)[0] >= least for path, least in (("/put", 300), ("/0", 30), ("/1", 30))), 20)
+    wait_until("all is counted", lambda: all(counted(lab, path)[0] >= least for path, least in (("/put", 300), ("/0", 30), ("/1", 30))))
     assert counted(lab, "/put") == (300, 2100)
     assert counted(lab, "/0") == (LINES / 2, sum(range(0, LINES, 2)))
     assert counted(lab, "/1") == (LINES / 2, sum(range(1, LINES, 2)))
 
 
 def test_logs_are_followed_where_the_worker_is_not_known(lab, task):
-    wait_until("all lines are there", lambda: events(lab, "again"), 30)
+    wait_until("all lines are there", lambda: events(lab, "again"))
     before = len(events(lab, "ERROR"))
-    line = ["timeout", 60 * harness.PATIENCE, harness.CAIS, "logs", "--dir", lab.directory, "--worker", "gone", "--follow", "--stderr", task]
+    line = ["timeout", harness.HANG_S, harness.CAIS, "logs", "--dir", lab.directory, "--worker", "gone", "--follow", "--stderr", task]
     with subprocess.Popen([str(word) for word in line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as follower:
         try:
             seen = [follower.stdout.readline() for _ in range(before + 3)]
@@ -112,7 +112,7 @@ def test_logs_are_followed_where_the_worker_is_not_known(lab, task):
 
 def test_lines_of_errors_raise_an_alarm(lab, task):
     cloudwatch = lab.client(service="cloudwatch")
-    wait_until("the alarm", lambda: cloudwatch.describe_alarms()["MetricAlarms"][0]["StateValue"] == "ALARM", 40)
+    wait_until("the alarm", lambda: cloudwatch.describe_alarms()["MetricAlarms"][0]["StateValue"] == "ALARM")
 
 
 def test_logs_are_shown_when_the_worker_has_burned_down(lab, task):

@@ -61,19 +61,19 @@ def test_lines_wait_while_no_manager_is_there_and_what_does_not_fit_is_counted(l
         "logConfiguration": log_load.log_configuration(
             "/waits", **{"awslogs-stream-prefix": "web", "mode": "blocking", "max-buffer-size": "64k"})}])
     task = ecs.run_task(taskDefinition="waits")["tasks"][0]["taskArn"].rsplit("/", 1)[1]
-    first, = wait_until("the first line is there", lambda: list(log_load.events(lab, "/waits")), 30)
+    first, = wait_until("the first line is there", lambda: list(log_load.events(lab, "/waits")))
     assert first["logStreamName"] == f"web/main/{task}"
     managers = lab.managers()
     for name in managers:
         lab.cais("kill", name)
     go.touch()
     wait_until("the task has run to its end", lambda: any(
-        path.read_text().endswith(f"\n{count}\n") for path in lab.directory.glob(f"w*/tasks/{task}/main.stdout.log")), 30)
+        path.read_text().endswith(f"\n{count}\n") for path in lab.directory.glob(f"w*/tasks/{task}/main.stdout.log")))
     back_ms = log_load.now_ms()
     for name in managers:
         lab.cais("start", name)
     found = wait_until("the last line is there", lambda: [
-        events for events in [list(log_load.events(lab, "/waits"))] if events and events[-1]["message"] == str(count)], 30)[0]
+        events for events in [list(log_load.events(lab, "/waits"))] if events and events[-1]["message"] == str(count)])[0]
     due = dropped = 0
     for event in found:
         told = re.fullmatch(r"\[cais: (\d+) lines were dropped before they could be sent\]", event["message"])
@@ -82,8 +82,8 @@ def test_lines_wait_while_no_manager_is_there_and_what_does_not_fit_is_counted(l
         dropped += int(told[1]) if told else 0
     assert dropped > 0 and found[-1]["timestamp"] <= back_ms
     wait_until("the worker's log has the same count", lambda: dropped == sum(
-        int(lines) for log in lab.directory.glob("w*/log") for lines in re.findall(r"logs.behind lines=(\d+)", log.read_text())), 10)
+        int(lines) for log in lab.directory.glob("w*/log") for lines in re.findall(r"logs.behind lines=(\d+)", log.read_text())))
 
 
 def test_no_line_is_missed_or_shown_twice_while_a_worker_a_zone_and_the_leader_go(lab):
-    log_load.outlive_faults(lab, per_worker=2, lines_per_s=400, between_ms=1000)
+    log_load.outlive_faults(lab, per_worker=2, lines_per_s=400, between_ms=1000, is_timed=False)

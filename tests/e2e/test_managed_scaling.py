@@ -3,7 +3,7 @@ import datetime
 import os
 import urllib.request
 
-from harness import ZONES, wait_until
+from harness import HANG_S, ZONES, wait_until
 
 FAILED = 'cais_capacity_commands_total{outcome="failed"} '
 
@@ -21,7 +21,7 @@ def replace_leader(lab):
 
 
 def failures(lab):
-    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=5) as answer:
+    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=HANG_S) as answer:
         return next(int(line[len(FAILED):]) for line in answer.read().decode().splitlines() if line.startswith(FAILED))
 
 
@@ -56,29 +56,29 @@ def test_workers_follow_a_service_from_zero_to_zero(fresh_lab, monkeypatch, tmp_
         return ecs.list_container_instances(status=status)["containerInstanceArns"]
 
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=3)
-    wait_until("the first workers are started", lab.workers, 20)
+    wait_until("the first workers are started", lab.workers)
     replace_leader(lab)
-    wait_until("three tasks run", lambda: runs(3), 30)
+    wait_until("three tasks run", lambda: runs(3))
     assert sorted((w["zone"], w["pool"]) for w in lab.workers().values()) == [(zone, "machines") for zone in ZONES]
     assert "STARTED FOR" in lab.cais("status").stdout
 
     ecs.update_service(service="web", desiredCount=5)
-    wait_until("the lab's limit is reached", lambda: runs(4) and runs(4, "agent") and failures(lab) > 0, 30)
+    wait_until("the lab's limit is reached", lambda: runs(4) and runs(4, "agent") and failures(lab) > 0)
     assert "machines has 4 of 5 workers" in (lab.directory / lab.leader() / "log").read_text()
-    wait_until("CloudWatch has five of four", lambda: last_reservation(lab) == 125, 20)
+    wait_until("CloudWatch has five of four", lambda: last_reservation(lab) == 125)
 
     ecs.update_service(service="web", desiredCount=0)
-    wait_until("all workers drain", lambda: len(instances("DRAINING")) == 4, 30)
+    wait_until("all workers drain", lambda: len(instances("DRAINING")) == 4)
     replace_leader(lab)
     assert [w["tasks"] for w in lab.workers().values()] == [1] * 4  # Each waits for its daemon.
     gate.touch()
-    wait_until("all workers have gone", lambda: not lab.workers() and not instances("DRAINING"), 30)
+    wait_until("all workers have gone", lambda: not lab.workers() and not instances("DRAINING"))
     assert not instances("ACTIVE")
 
     assert lab.verb("zone", "evacuate", ZONES[0], "--dir", lab.directory / lab.leader()).returncode == 0
     ecs.update_service(service="web", desiredCount=1)
     wait_until("two have come back, and the one in an open zone stays",
-               lambda: runs(1) and [w["zone"] for w in lab.workers().values()] == [ZONES[1]], 30)
+               lambda: runs(1) and [w["zone"] for w in lab.workers().values()] == [ZONES[1]])
 
     lab.cais("down")
     lab.up()

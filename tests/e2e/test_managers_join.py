@@ -1,11 +1,12 @@
 """Managers come, stand by, vote in a lost one's place, and go on alone when the others are lost."""
 import socket
 
-import botocore.config
 import pytest
 
 import harness
 import managers
+
+pytestmark = pytest.mark.gate
 
 
 @pytest.fixture
@@ -23,9 +24,7 @@ def three(cluster):
 
 
 def client(cluster, name):
-    config = botocore.config.Config(retries={"mode": "standard", "total_max_attempts": 5}, read_timeout=10)
-    return harness.session().client(
-        "ecs", endpoint_url=f"http://{cluster.api(name)}", config=config)
+    return harness.client(f"http://{cluster.api(name)}")
 
 
 def clusters(cluster, name):
@@ -39,11 +38,11 @@ def test_a_voter_killed_for_good_is_replaced_by_the_stand_by(cluster):
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter", "m4": "standby", "m5": "standby"})
     client(cluster, "m4").create_cluster(clusterName="kept")
     cluster.kill("m3")
-    harness.wait_until("a stand-by votes in its place", lambda: list(cluster.roles().values()).count("voter") == 3, 20)
+    harness.wait_until("a stand-by votes in its place", lambda: list(cluster.roles().values()).count("voter") == 3)
     assert "reason=\"a voter is silent\"" in cluster.log(cluster.leader())
     assert clusters(cluster, "m5") == {"kept"}
     cluster.again("m3")
-    harness.wait_until("it is back and stands by", lambda: cluster.quiet("m3").get("member") == "standby", 20)
+    harness.wait_until("it is back and stands by", lambda: cluster.quiet("m3").get("member") == "standby")
 
 
 def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):
@@ -59,7 +58,7 @@ def test_a_restart_needs_the_directory_alone_and_takes_no_other_name(cluster):
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
     harness.wait_until("all follow one", lambda: len({cluster.quiet(name).get("leader", 0)
                                                       for name in cluster.children} | {0}) == 2
-                       and all(cluster.quiet(name).get("leader") for name in cluster.children), 10)
+                       and all(cluster.quiet(name).get("leader") for name in cluster.children))
 
 
 def test_who_has_no_right_to_join_does_not(cluster):
@@ -78,12 +77,12 @@ def test_who_has_no_right_to_join_does_not(cluster):
 
 def test_who_cannot_reach_the_cluster_keeps_trying_and_says_so_once(cluster):
     cluster.bootstrap()
-    harness.wait_until("there is a token to join by", cluster.token_file().exists, 10)  # Killed before, it would never be.
+    harness.wait_until("there is a token to join by", cluster.token_file().exists)  # Killed before, it would never be.
     cluster.kill("m1")
     cluster.join("m2", "b")
-    harness.wait_until("it has said so", lambda: "join.waits" in cluster.log("m2"), 10)
+    harness.wait_until("it has said so", lambda: "join.waits" in cluster.log("m2"))
     cluster.again("m1")
-    harness.wait_until("it has joined", lambda: cluster.quiet("m2").get("member") in ("standby", "voter"), 20)
+    harness.wait_until("it has joined", lambda: cluster.quiet("m2").get("member") in ("standby", "voter"))
     assert cluster.log("m2").count("connection refused") == 1
 
 
@@ -147,9 +146,9 @@ def test_who_waits_to_join_owns_its_ports_and_lets_nobody_in(cluster):
     cluster.leader()
     cluster.kill("m1")
     cluster.join("m2", "b")
-    harness.wait_until("it waits", lambda: "join.waits" in cluster.log("m2"), 10)
+    harness.wait_until("it waits", lambda: "join.waits" in cluster.log("m2"))
     for offset in DOORS.values():
-        with socket.create_connection((cluster.host("m2"), cluster.port + offset), timeout=5) as guest:
+        with socket.create_connection((cluster.host("m2"), cluster.port + offset), timeout=harness.HANG_S) as guest:
             assert guest.recv(1) == b""
         with pytest.raises(OSError, match="in use"):
             taken_by_another(cluster.host("m2"), cluster.port + offset)

@@ -16,7 +16,7 @@ ARGP_NOTE = re.compile(r"Mandatory or optional arguments.*?short options\.", re.
 
 
 def output(*words, **how):
-    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, timeout=60 * harness.PATIENCE, **how).stdout
+    return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S, **how).stdout
 
 
 @pytest.fixture(scope="module")
@@ -84,7 +84,7 @@ def terminal(words, directory):
         os.write(fd, keys.encode())
         shown = b""
         while mark.encode() not in shown:
-            assert select.select([fd], [], [], 30 * harness.PATIENCE)[0], f"no {mark} after {keys!r}: {shown}"
+            assert select.select([fd], [], [], harness.HANG_S)[0], f"no {mark} after {keys!r}: {shown}"
             shown += os.read(fd, 65536)
         return shown.decode()
     try:

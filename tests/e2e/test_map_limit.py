@@ -47,25 +47,25 @@ def assert_refused(error):
 def restart(managers, *options):
     managers.kill("m1")
     managers.start("m1", *options)
-    harness.wait_until("m1 answers", lambda: managers.quiet("m1"), 20)
+    harness.wait_until("m1 answers", lambda: managers.quiet("m1"))
 
 
 def test_writes_beyond_the_limit_are_refused_and_a_larger_one_helps(managers):
     managers.start("m1", *managers.first_words("m1", "a"), "--bootstrap", "--map-mb", LIMIT_MB)
     managers.leader()
     pid = managers.children["m1"].pid
-    ecs = managers.client("m1", timeout=15)
+    ecs = managers.client("m1")
     for number in range(50):
         register(ecs, number)
     assert revisions(ecs) == 50
     taken, error = fill(ecs)
     assert_refused(error)
-    assert revisions(managers.client("m1", stale=True, timeout=15)) >= 50  # The last ones may be in the log alone.
+    assert revisions(managers.client("m1", stale=True)) >= 50  # The last ones may be in the log alone.
     assert managers.children["m1"].poll() is None and managers.children["m1"].pid == pid
     assert "core.map_full" in managers.log("m1") and f"limit_mb={LIMIT_MB}" in managers.log("m1")
     restart(managers, "--map-mb", 4 * LIMIT_MB)
     managers.leader()
-    ecs = managers.client("m1", timeout=15)
+    ecs = managers.client("m1")
     register(ecs, "after")
     assert ecs.describe_task_definition(taskDefinition="large")["taskDefinition"]["revision"] > 50 + taken
     size = (managers.path / "m1" / "state" / "data.mdb").stat().st_size
@@ -77,11 +77,11 @@ def test_a_limit_below_what_is_there_serves_reads(managers):
     managers.leader()
     taken = 2 * (LIMIT_MB << 20) // DEFINITION_BYTES // 2
     for number in range(taken):
-        register(managers.client("m1", timeout=15), number)
+        register(managers.client("m1"), number)
     restart(managers, "--map-mb", LIMIT_MB)
-    assert revisions(managers.client("m1", stale=True, timeout=15)) == 100  # A page of them.
-    _, error = fill(managers.client("m1", timeout=15))
+    assert revisions(managers.client("m1", stale=True)) == 100  # A page of them.
+    _, error = fill(managers.client("m1"))
     assert_refused(error)
     restart(managers)
     managers.leader()
-    register(managers.client("m1", timeout=15), "after")
+    register(managers.client("m1"), "after")

@@ -71,17 +71,17 @@ def test_services_and_load_balancers_are_measured(lab):
     lab.client().update_cluster(cluster="default", settings=[{"name": "containerInsights", "value": "enabled"}])
 
     def ask():
-        with urllib.request.urlopen(re.search(r"http://[\d.:]+", said)[0], timeout=5) as answer:
+        with urllib.request.urlopen(re.search(r"http://[\d.:]+", said)[0], timeout=harness.HANG_S) as answer:
             return answer.read()
 
     def newest(namespace, name, **dimensions):
         """The last point of a metric with these dimensions and no others, once there is one."""
         metric = {"Namespace": namespace, "MetricName": name, "Dimensions": [{"Name": n, "Value": v} for n, v in dimensions.items()]}
         return wait_until(f"{name} of {dimensions}", lambda: statistics(
-            metrics, metric, period=1, Statistics=["Average", "SampleCount", "Sum"])[-1:], 40)[0]
+            metrics, metric, period=1, Statistics=["Average", "SampleCount", "Sum"])[-1:])[0]
 
     service = {"ClusterName": "default", "ServiceName": "hello"}
-    wait_until("both tasks are measured", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["SampleCount"] == 2, 40)
+    wait_until("both tasks are measured", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["SampleCount"] == 2)
     assert 0 < newest("AWS/ECS", "MemoryUtilization", **service)["Average"] < 100
     assert newest("AWS/ECS", "CPUReservation", ClusterName="default")["Unit"] == "Percent"
     assert newest("ECS/ContainerInsights", "RunningTaskCount", **service)["Average"] == 2
@@ -89,8 +89,8 @@ def test_services_and_load_balancers_are_measured(lab):
     balancer = lab.client(service="elbv2").describe_load_balancers()["LoadBalancers"][0]["LoadBalancerArn"].partition(":loadbalancer/")[2]
     requests = {"Namespace": "AWS/ApplicationELB", "MetricName": "RequestCount", "Dimensions": [{"Name": "LoadBalancer", "Value": balancer}]}
     wait_until("requests are counted", lambda: ask() and sum(
-        point["Sum"] for point in statistics(metrics, requests, period=60, Statistics=["Sum"])) >= 10, 40)
+        point["Sum"] for point in statistics(metrics, requests, period=60, Statistics=["Sum"])) >= 10)
 
     before = newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"]
     lab.cais("kill", lab.leader())
-    wait_until("the next leader measures", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"] > before + MINUTE / 20, 40)
+    wait_until("the next leader measures", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"] > before + MINUTE / 20)

@@ -31,7 +31,7 @@ while True:
     flooding.sendto(b"\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\10" + os.urandom(4).hex().encode() + b"\\4shop\\0\\0\\1\\0\\1", (sys.argv[1], 53))"""
 # Two queries at once by TCP, after which the client closes its direction. Prints how many answers name the address.
 PIPELINE = """import socket, sys
-asking = socket.create_connection((sys.argv[1], 53), 20)
+asking = socket.create_connection((sys.argv[1], 53), 120)
 asking.sendall(2 * (b"\\0\\41\\0\\1\\1\\0\\0\\1" + bytes(6) + b"\\3www\\7example\\3org\\0\\0\\1\\0\\1"))
 asking.shutdown(socket.SHUT_WR)
 print(asking.makefile("rb").read().count(socket.inet_aton("192.0.2.1")))"""
@@ -83,8 +83,8 @@ class Inside:
         self.gateway = subprocess.check_output([*self.enter, "ip", "route", "show", "default"], text=True).split()[2]
 
     def dig(self, *words):
-        return subprocess.run([*self.enter, "dig", "-r", f"@{self.gateway}", "+tries=1", "+time=20", *words],
-                              stdout=subprocess.PIPE, text=True, timeout=60).stdout
+        return subprocess.run([*self.enter, "dig", "-r", f"@{self.gateway}", "+tries=1", f"+time={harness.HANG_S}", *words],
+                              stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S).stdout
 
     def addresses(self, name, *words):
         return [line for line in self.dig("+short", name, *words).splitlines() if not line.startswith(";")]
@@ -100,7 +100,7 @@ def run_to_end(ecs, family, **more):
     def stopped():
         (now,) = ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"]
         return now if now["lastStatus"] == "STOPPED" else None
-    return wait_until(f"{family} has ended", stopped, 30)["containers"][0].get("exitCode")
+    return wait_until(f"{family} has ended", stopped)["containers"][0].get("exitCode")
 
 
 def create(lab, image):
@@ -136,20 +136,20 @@ def resolve_all(lab, inside, outside, web):
 def follow_the_cluster(lab, inside):
     balancer = lab.client(service="elbv2").create_load_balancer(Name="front")["LoadBalancers"][0]["DNSName"]
     wait_until("any manager knows the load balancer", lambda: set(inside.addresses(balancer)) == harness.resolve(
-        balancer, lab.managers()["m1"]["api"]) != set(), 20)
+        balancer, lab.managers()["m1"]["api"]) != set())
 
     names = lab.client(service="servicediscovery")
     vpc = lab.client(service="ec2").describe_vpcs()["Vpcs"][0]["VpcId"]
     operation = names.get_operation(OperationId=names.create_private_dns_namespace(Name="own.example.org", Vpc=vpc)["OperationId"])
-    wait_until("the namespace hides its domain", lambda: "SOA" in inside.dig("own.example.org"), 20)
+    wait_until("the namespace hides its domain", lambda: "SOA" in inside.dig("own.example.org"))
     names.delete_namespace(Id=operation["Operation"]["Targets"]["NAMESPACE"])
-    wait_until("the domain is outside again", lambda: inside.addresses("own.example.org") == ["192.0.2.1"], 20)
+    wait_until("the domain is outside again", lambda: inside.addresses("own.example.org") == ["192.0.2.1"])
 
 
 def flood(lab, flooding, inside, web):
     with subprocess.Popen([*flooding.enter, sys.executable, "-c", FLOOD, flooding.gateway]) as child:
         try:
-            wait_until("the flood is limited", lambda: f"names.limited task={flooding.id} " in worker_log(lab), 20)
+            wait_until("the flood is limited", lambda: f"names.limited task={flooding.id} " in worker_log(lab))
             for _ in range(3):
                 assert set(inside.addresses("web.shop")) == web
                 assert inside.addresses("www.example.org") == ["192.0.2.1"]
@@ -173,12 +173,12 @@ def lose_the_agent(lab, inside, web):
     (server,) = name_servers(lab)
     for lose, mend in (("stop", "cont"), ("kill", "start")):
         lab.cais(lose, "w1")
-        wait_until("the answer is an old one", lambda: is_stale(inside, web), 20)
+        wait_until("the answer is an old one", lambda: is_stale(inside, web))
         lab.cais(mend, "w1")
-        wait_until("the answer is a new one", lambda: not is_stale(inside, web), 20)
+        wait_until("the answer is a new one", lambda: not is_stale(inside, web))
     assert name_servers(lab) == [server]
     os.kill(server, signal.SIGKILL)
-    wait_until("another server answers", lambda: set(inside.addresses("web.shop")) == web, 20)
+    wait_until("another server answers", lambda: set(inside.addresses("web.shop")) == web)
 
 
 def upgrade(lab, inside, web):
@@ -187,9 +187,9 @@ def upgrade(lab, inside, web):
     os.replace(shutil.copy(harness.CAIS, lab.program.with_name("next")), lab.program)
     lab.cais("kill", "w1")
     lab.cais("start", "w1")
-    wait_until("one new server is left", lambda: len(now := name_servers(lab)) == 1 and now != before, 20)
+    wait_until("one new server is left", lambda: len(now := name_servers(lab)) == 1 and now != before)
     assert inside.addresses("www.example.org") == ["192.0.2.1"]
-    wait_until("it asks the managers", lambda: set(inside.addresses("web.shop")) == web, 20)
+    wait_until("it asks the managers", lambda: set(inside.addresses("web.shop")) == web)
 
 
 def lose_the_managers(lab, inside, web):
@@ -198,7 +198,7 @@ def lose_the_managers(lab, inside, web):
     lab.cais("kill", follower)
     assert "status: NXDOMAIN" in inside.dig("without-leader.shop")
     lab.cais("kill", last)
-    wait_until("the answer is an old one", lambda: is_stale(inside, web), 20)
+    wait_until("the answer is an old one", lambda: is_stale(inside, web))
     assert "status: SERVFAIL" in inside.dig("never-asked.shop")
 
 
@@ -219,7 +219,7 @@ def test_names_resolve_in_containers(tmp_path):
             stack.callback(lab.down)
             tasks = create(lab, image)
             web, (inside, other) = {address_of(task) for task in tasks}, map(Inside, tasks)
-            wait_until("both tasks are found", lambda: set(inside.addresses("web.shop")) == web, 20)
+            wait_until("both tasks are found", lambda: set(inside.addresses("web.shop")) == web)
             resolve_all(lab, inside, outside, web)
             follow_the_cluster(lab, inside)
             flood(lab, other, inside, web)
@@ -233,6 +233,6 @@ def test_names_resolve_in_containers(tmp_path):
             assert inside.addresses("www.example.org") == ["192.0.2.2"]
 
             lab.cais("kill", "--tasks", "w1")
-            wait_until("the server has ended with the last task", lambda: not name_servers(lab), 20)
+            wait_until("the server has ended with the last task", lambda: not name_servers(lab))
 
     on_a_machine_of_its_own(story)

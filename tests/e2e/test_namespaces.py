@@ -32,7 +32,7 @@ def tasks(lab, image):  # noqa: F811
 
 def users_of(arn):
     """On the machine, of the processes of a task."""
-    pids = [pid for pid, _ in harness.wait_until("its processes", lambda: harness.processes_of_tasks().get(arn.rsplit("/", 1)[1]), 10)]
+    pids = [pid for pid, _ in harness.wait_until("its processes", lambda: harness.processes_of_tasks().get(arn.rsplit("/", 1)[1]))]
     lines = [line for pid in pids for line in open(f"/proc/{pid}/status", encoding="utf-8") if line.startswith("Uid:")]
     return {int(line.split()[1]) for line in lines}
 
@@ -111,7 +111,7 @@ def test_who_enters_a_container_is_its_user(tasks, lab):
     check = {"command": ["CMD-SHELL", "id -u >/tmp/checked"], "interval": 5}
     arns = tasks.run("until test -s /tmp/checked; do sleep 0.02; done; cat /tmp/checked; echo; exec sleep 600", user="www", healthCheck=check)
     tasks.wait(arns, "RUNNING")
-    wait_until("it was checked", lambda: log_of(lab, arns[0]).strip() == "1000", 20)
+    wait_until("it was checked", lambda: log_of(lab, arns[0]).strip() == "1000")
     said = lab.verb("exec", "--dir", lab.directory, arns[0].rsplit("/", 1)[1], "sh", "-c", "id -u; cat /proc/self/uid_map").stdout.split()
     assert said[:2] == ["1000", "0"] and int(said[2]) >= IDS_FIRST
     beside = ("exec", "--dir", lab.directory, arns[0].rsplit("/", 1)[1])
@@ -165,7 +165,7 @@ def test_containers_of_a_task_may_share_memory(lab, image, mode):  # noqa: F811
     second = "until test -s /dev/shm/first; do sleep 0.05; done; cat /dev/shm/first; echo two >/dev/shm/second; exec sleep 600"
     tasks = Tasks(lab, image, mode)
     arn = pair(tasks, first, second, ipcMode="task")
-    wait_until("both have read", lambda: (log_of(lab, arn), log_of(lab, arn, "other")) == ("two\n", "one\n"), 20)
+    wait_until("both have read", lambda: (log_of(lab, arn), log_of(lab, arn, "other")) == ("two\n", "one\n"))
     tasks.stop([arn])
 
 
@@ -183,7 +183,7 @@ def test_a_container_may_share_the_memory_of_the_machine(lab, image):  # noqa: F
     tasks.wait(arns, "RUNNING")
     path = pathlib.Path("/dev/shm", arns[0].rsplit("/", 1)[1])
     try:
-        wait_until("it is there", path.exists, 10)
+        wait_until("it is there", path.exists)
     finally:
         path.unlink(missing_ok=True)
     tasks.stop(arns)

@@ -32,8 +32,8 @@ def address_of(task):
 def ask(task, address):
     """What the task hears from there."""
     (space,) = pathlib.Path("/run/cais").glob(f"*/{task['taskArn'].rsplit('/', 1)[1]}/namespaces/*")
-    return subprocess.run(["nsenter", f"--net={space}", "curl", "-s", "-m", "15", f"http://{address}/"],
-                          stdout=subprocess.PIPE, text=True, timeout=20).stdout.strip()
+    return subprocess.run(["nsenter", f"--net={space}", "curl", "-s", f"http://{address}/"],
+                          stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S).stdout.strip()
 
 
 def running(ecs, count, **which):
@@ -41,7 +41,7 @@ def running(ecs, count, **which):
         arns = ecs.list_tasks(**which)["taskArns"]
         tasks = ecs.describe_tasks(tasks=arns)["tasks"] if arns else []
         return tasks if [task["lastStatus"] for task in tasks] == ["RUNNING"] * count else None
-    return wait_until(f"{count} tasks run", there, 30)
+    return wait_until(f"{count} tasks run", there)
 
 
 def talk(lab, image):
@@ -60,7 +60,7 @@ def talk(lab, image):
     (shared,) = running(ecs, 1, family="shared")
     binding = shared["containers"][0]["networkBindings"][0]
     name = shared["taskArn"].rsplit("/", 1)[1][:12]
-    assert harness.fetch((binding["bindIP"], 8080), timeout=15) == name
+    assert harness.fetch((binding["bindIP"], 8080)) == name
     for asking in (one, other, shared):  # Also itself.
         assert ask(asking, f"{binding['bindIP']}:8080") == name
 
@@ -77,7 +77,7 @@ def share_a_port(lab, image):
     addresses = set()
     for container in twins["containers"]:
         (binding,) = container["networkBindings"]
-        metadata = json.loads(harness.fetch((binding["bindIP"], binding["hostPort"]), timeout=15))
+        metadata = json.loads(harness.fetch((binding["bindIP"], binding["hostPort"])))
         assert (metadata["Name"], metadata["Ports"][0]["HostPort"]) == (container["name"], binding["hostPort"])
         (network,) = metadata["Networks"]
         assert network["NetworkMode"] == "bridge"
@@ -96,7 +96,7 @@ def follow_a_link(lab, image):
     def stopped():
         (now,) = ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"]
         return now if now["lastStatus"] == "STOPPED" else None
-    ended = wait_until("the front has heard of the back", stopped, 30)
+    ended = wait_until("the front has heard of the back", stopped)
     assert {c["name"]: c.get("exitCode") for c in ended["containers"]}["front"] == 0, ended
 
 
@@ -136,11 +136,11 @@ def call_over_zones(lab, image):
                            placementConstraints=[{"type": "distinctInstance"}])
     running(ecs, 3, serviceName="back")
     fronts = [harness.Task(task) for task in running(ecs, 3, serviceName="front")]
-    assert {harness.fetch(front.address, timeout=15) for front in fronts} == {"back in us-east-1a"}
+    assert {harness.fetch(front.address) for front in fronts} == {"back in us-east-1a"}
 
     lab.cais("fail-zone", "us-east-1a")
     left = [front for front in fronts if front.zone != "us-east-1a"]
-    assert [harness.fetch(front.address, timeout=15) for front in left] == ["back in us-east-1b"] * 2
+    assert [harness.fetch(front.address) for front in left] == ["back in us-east-1b"] * 2
 
 
 def test_services_call_each_other_over_zones(tmp_path):

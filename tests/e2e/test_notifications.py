@@ -12,10 +12,9 @@ import urllib.request
 
 import pytest
 
-from harness import session, wait_until
+from harness import HANG_S, session, wait_until
 from test_policies import refused
 
-SOON = 20
 EACH_SECOND = json.dumps({"healthyRetryPolicy": {"minDelayTarget": 1, "maxDelayTarget": 1, "numRetries": 60}})
 
 
@@ -106,7 +105,7 @@ def hooks():
 
 
 def follow(link):
-    with urllib.request.urlopen(link, timeout=10) as answer:
+    with urllib.request.urlopen(link, timeout=HANG_S) as answer:
         return answer.read().decode()
 
 
@@ -133,24 +132,24 @@ def test_subscribers_hear_of_what_is_published(lab, relay, hooks, tmp_path):
 
     # The owner of an endpoint agrees by the link that it is sent.
     lab.aws("subscribe", "--topic-arn", topic, "--protocol", "http", "--notification-endpoint", f"{hooks.url}/all", service="sns")
-    asked = wait_until("a question", lambda: hooks.messages("/all", "SubscriptionConfirmation"), SOON)[0]
+    asked = wait_until("a question", lambda: hooks.messages("/all", "SubscriptionConfirmation"))[0]
     sns.publish(TopicArn=topic, Message="too early")
     assert "SubscriptionArn" in follow(asked["SubscribeURL"])
 
     # One that fails is tried again, holds up no other, and is remembered by the next leader.
     slow = sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=f"{hooks.url}/slow", ReturnSubscriptionArn=True,
                          Attributes={"DeliveryPolicy": EACH_SECOND, "FilterPolicy": '{"size": [{"numeric": [">", 5]}]}'})
-    asked = wait_until("a question", lambda: hooks.messages("/slow", "SubscriptionConfirmation"), SOON)[0]
+    asked = wait_until("a question", lambda: hooks.messages("/slow", "SubscriptionConfirmation"))[0]
     sns.confirm_subscription(TopicArn=topic, Token=asked["Token"])
     hooks.broken.add("/slow")
     for size in (1, 9):
         sns.publish(TopicArn=topic, Subject="Disk", Message=f"{size} GB",
                     MessageAttributes={"size": {"DataType": "Number", "StringValue": str(size)}})
-    wait_until("the others have all", lambda: sorted(hooks.texts("/all")) == ["1 GB", "9 GB"], SOON)
-    wait_until("a first try", lambda: any(path == "/slow" and "9 GB" in body for path, body in hooks.tried), SOON)
+    wait_until("the others have all", lambda: sorted(hooks.texts("/all")) == ["1 GB", "9 GB"])
+    wait_until("a first try", lambda: any(path == "/slow" and "9 GB" in body for path, body in hooks.tried))
     lab.cais("kill", lab.leader())
     hooks.broken.clear()
-    wait_until("the next leader delivers", lambda: hooks.texts("/slow") == ["9 GB"], SOON)
+    wait_until("the next leader delivers", lambda: hooks.texts("/slow") == ["9 GB"])
     assert sorted(set(hooks.texts("/all"))) == ["1 GB", "9 GB"]
     message = hooks.messages("/all")[0]
     assert message["Subject"] == "Disk" and message["MessageAttributes"]["size"]["Type"] == "Number"
@@ -172,20 +171,20 @@ def test_people_are_told_by_mail_and_in_chats(lab, relay, hooks):
         texts = [text_of(mail) for _, mail in relay.mails] + [json.loads(body)["text"] for _, _, body in hooks.heard]
         found = [re.search(r"http://\S*ConfirmSubscription\S*", text) for text in texts]
         return [link[0] for link in found if link] if len(texts) == 2 else None
-    for link in wait_until("both are asked", links, SOON):
+    for link in wait_until("both are asked", links):
         follow(link)
     # The managers' own port is not called, whoever names it.
     sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=f"{lab.endpoint}/")
     sns.publish(TopicArn=topic, Subject="Oven", Message="Das Brot ist fertig: 20 €\n.\nEnde")
-    recipients, mail = wait_until("the mail", lambda: relay.mails[1:], SOON)[0]
+    recipients, mail = wait_until("the mail", lambda: relay.mails[1:])[0]
     assert recipients == ["ann@example.com"]
     assert mail["Subject"] == "Oven" and "cais@example.com" in mail["From"]
     assert text_of(mail).startswith("Das Brot ist fertig: 20 €\n.\nEnde\n")
-    _, headers, body = wait_until("the chat", lambda: hooks.heard[1:], SOON)[0]
+    _, headers, body = wait_until("the chat", lambda: hooks.heard[1:])[0]
     assert headers["Content-Type"] == "application/json"
     assert json.loads(body) == {"text": "Oven\nDas Brot ist fertig: 20 €\n.\nEnde"}
     wait_until("the managers say that they do not call themselves", lambda: any(
-        "--notify does not allow" in log.read_text(errors="replace") for log in lab.directory.glob("*/log")), SOON)
+        "--notify does not allow" in log.read_text(errors="replace") for log in lab.directory.glob("*/log")))
 
 
 def test_a_topic_says_who_may_publish(lab):
@@ -196,11 +195,11 @@ def test_a_topic_says_who_may_publish(lab):
     topic = sns.create_topic(Name="guarded")["TopicArn"]
     ann = session(aws_access_key_id=key["AccessKeyId"], aws_secret_access_key=key["SecretAccessKey"]).client(
         "sns", endpoint_url=lab.endpoint)
-    wait_until("her key is known, and may not", lambda: refused(ann.publish, TopicArn=topic, Message="a")[0] == "AuthorizationError", 10)
+    assert refused(ann.publish, TopicArn=topic, Message="a")[0] == "AuthorizationError"
     statement = {"Effect": "Allow", "Principal": {"AWS": user}, "Action": "SNS:Publish", "Resource": topic,
                  "Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}}
     sns.set_topic_attributes(TopicArn=topic, AttributeName="Policy",
                              AttributeValue=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
-    wait_until("all managers know it", lambda: ann.publish(TopicArn=topic, Message="a"), SOON)
+    ann.publish(TopicArn=topic, Message="a")
     with pytest.raises(ann.exceptions.AuthorizationErrorException):
         ann.subscribe(TopicArn=topic, Protocol="http", Endpoint="http://127.0.0.1/")

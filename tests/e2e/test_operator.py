@@ -4,7 +4,7 @@ import re
 import stat
 import subprocess
 
-from harness import CAIS, Lab, Writers, on_every_manager, wait_until
+from harness import CAIS, HANG_S, Lab, Writers, on_every_manager, wait_until
 
 
 def operate(lab, manager, *words, fails=False):
@@ -26,14 +26,14 @@ def test_every_manager_lists_what_the_leader_knows(lab):
         assert told == leader
         assert [m["role"] for m in managers.values()] == ["voter"] * 3
         assert [n for n, m in managers.items() if m["leader"]] == [leader]
-        assert all(m["silentMs"] < 2000 for m in managers.values())
+        wait_until("all were heard lately", lambda: all(m["silentMs"] < 2000 for m in listed(lab, name)[1].values()))
     socket = (lab.directory / leader / "operator.sock").stat()
     assert stat.S_ISSOCK(socket.st_mode) and stat.S_IMODE(socket.st_mode) == 0o600
 
 
 def test_leadership_moves_under_load_and_no_write_fails(lab):
     before = lab.identities(lab.web(6))
-    with Writers(lab, prefix="moved") as writers:
+    with Writers(lab, prefix="moved", timeout=HANG_S) as writers:
         writers.wait_for(40)
         for turn in range(6):
             leader = lab.leader()
@@ -62,7 +62,7 @@ def test_events_are_followed_across_a_change_of_leaders(lab, tmp_path):
     def run_task():
         ecs = lab.client()
         task = ecs.run_task(taskDefinition=lab.service()["taskDefinition"])["tasks"][0]["taskArn"].split("/")[-1]
-        wait_until("its start is told", lambda: has_started(task), 20)
+        wait_until("its start is told", lambda: has_started(task))
         ecs.stop_task(task=task)
         return task
 
@@ -79,7 +79,7 @@ def test_events_are_followed_across_a_change_of_leaders(lab, tmp_path):
     assert [event["number"] for event in events] == list(range(1, len(events) + 1))
     assert {event["kind"] for event in events} >= {"task", "instance", "deployment"}
 
-    wait_until("it answers again", lambda: lab.verb("events", "--dir", lab.directory / leader).returncode == 0, 20)
+    wait_until("it answers again", lambda: lab.verb("events", "--dir", lab.directory / leader).returncode == 0)
     everything = operate(lab, leader, "events", "--json", "--after", "0").splitlines()
     assert [json.loads(line) for line in everything[:len(events)]] == events
     line = rf"^\d+ \S+Z task default {task} RUNNING desired=RUNNING version=\d+$"
@@ -100,7 +100,7 @@ def test_a_voter_steps_back_until_it_is_told_to_vote_whoever_leads(lab):
     assert operate(lab, one, "managers", "transfer", other) == f"{other} leads\n"
     lab.cais("kill", one)
     lab.cais("start", one)
-    wait_until("it is back", lambda: listed(lab, other)[1][one]["silentMs"] < 1000, 10)
+    wait_until("it is back", lambda: listed(lab, other)[1][one]["silentMs"] < 1000)
     with Writers(lab, prefix="held") as writers:  # Each write is many looks at who should vote.
         writers.wait_for(100)
     found = listed(lab, one)[1][one]
@@ -149,7 +149,7 @@ def test_the_majority_is_guarded_and_force_is_force(lab):
     leader = lab.leader()
     gone, kept = lab.followers()
     lab.cais("kill", gone)
-    wait_until("it is missed", lambda: listed(lab, leader)[1][gone]["silentMs"] > 2000, 10)
+    wait_until("it is missed", lambda: listed(lab, leader)[1][gone]["silentMs"] > 2000)
     said = operate(lab, leader, "managers", "remove", kept, fails=True)
     assert f"removing {kept} would leave 1 of 2 voters reachable, fewer than a majority" in said
     assert "it could not take over" in operate(lab, leader, "managers", "transfer", gone, fails=True)

@@ -22,7 +22,7 @@ def test_tasks_stay_in_their_subnets_and_keep_them_from_being_deleted(lab):
     network = {"awsvpcConfiguration": {"subnets": list(subnets.values()), "securityGroups": [group]}}
     ecs.register_task_definition(**DEFINITION)
     ecs.create_service(serviceName="web", taskDefinition="sleep", desiredCount=4, networkConfiguration=network)
-    wait_until("all run", lambda: lab.service("web")["runningCount"] == 4, 20)
+    wait_until("all run", lambda: lab.service("web")["runningCount"] == 4)
 
     tasks = ecs.describe_tasks(tasks=ecs.list_tasks()["taskArns"])["tasks"]
     details = [{detail["name"]: detail["value"] for detail in task["attachments"][0]["details"]} for task in tasks]
@@ -35,7 +35,7 @@ def test_tasks_stay_in_their_subnets_and_keep_them_from_being_deleted(lab):
     with pytest.raises(botocore.exceptions.ClientError, match="DependencyViolation.*the service web"):
         ec2.delete_security_group(GroupId=group)
     ecs.delete_service(service="web", force=True)
-    wait_until("the service is gone", lambda: lab.service("web")["status"] == "INACTIVE", 20)
+    wait_until("the service is gone", lambda: lab.service("web")["status"] == "INACTIVE")
     ec2.delete_security_group(GroupId=group)
 
 
@@ -48,7 +48,7 @@ def test_a_service_is_told_which_zone_its_subnet_needs(lab):
     ecs.deregister_container_instance(containerInstance=there[0], force=True)
     ecs.create_service(serviceName="lost", taskDefinition="sleep", desiredCount=1,
                        networkConfiguration={"awsvpcConfiguration": {"subnets": [subnet]}})
-    wait_until("it is told", lambda: "attribute:ecs.availability-zone in [us-east-1a]" in events(lab, "lost"), 20)
+    wait_until("it is told", lambda: "attribute:ecs.availability-zone in [us-east-1a]" in events(lab, "lost"))
     assert "Its subnets are in us-east-1a: if `cais workers list` shows no worker there" in events(lab, "lost")
     assert "--runtime runc" not in events(lab, "lost")
 
@@ -59,4 +59,4 @@ def test_the_lab_says_that_it_does_not_filter_and_a_worker_that_its_group_is_mis
     said = fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process").stdout
     assert "security groups, ACLs and routes filter nothing" in said
     wait_until("the worker logs it", lambda: any(
-        f"network.group_missing group={missing}" in log.read_text() for log in fresh_lab.directory.glob("w*/log")), 20)
+        f"network.group_missing group={missing}" in log.read_text() for log in fresh_lab.directory.glob("w*/log")))

@@ -17,16 +17,16 @@ def test_a_patient_service_waits_for_its_worker(lab):
     lab.cais("kill", victim)
     silent = lambda: not ecs.describe_container_instances(
         containerInstances=[before[0].worker])["containerInstances"][0]["agentConnected"]
-    wait_until("it was given up", silent, 15)
+    wait_until("it was given up", silent)
     began = time.monotonic()
-    wait_until("time has passed", lambda: time.monotonic() - began > 3, 10)
+    wait_until("time has passed", lambda: time.monotonic() - began > 3)
     assert {task.id for task in lab.tasks()} == {task.id for task in before}
     lab.cais("start", victim)
-    wait_until("it is back", lambda: not silent(), 20)
+    wait_until("it is back", lambda: not silent())
     assert lab.identities(lab.wait_serving(3)) == identities
 
     lab.aws("tag-resource", "--resource-arn", lab.service()["serviceArn"], "--tags", "key=cais:lost-after,value=5")
     lab.cais("kill", victim)
-    wait_until("it is replaced in the end", lambda: before[0].id not in {task.id for task in lab.tasks()}, 30)
+    wait_until("it is replaced in the end", lambda: before[0].id not in {task.id for task in lab.tasks()})
     lab.wait_serving(3)
     lab.cais("start", victim)

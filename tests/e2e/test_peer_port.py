@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import harness
 import managers
 
 OTHER = "0123456789abcdef" * 4
@@ -26,7 +27,7 @@ def s_client(cluster, *words):
     """What comes of `openssl s_client`: its status and all it says."""
     done = subprocess.run(
         ["openssl", "s_client", "-connect", f"{cluster.host('m1')}:{cluster.port + 2}", "-ign_eof", *map(str, words)],
-        input=b"\0\0\0\2hi", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=20)
+        input=b"\0\0\0\2hi", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=harness.HANG_S)
     return done.stdout.decode(errors="replace")
 
 
@@ -104,7 +105,7 @@ def test_managers_of_another_cluster_are_refused(cluster, tmp_path):
 
 
 def test_plain_tcp_is_hung_up_on(cluster):
-    with socket.create_connection((cluster.host("m1"), cluster.port + 2), timeout=10) as plain:
+    with socket.create_connection((cluster.host("m1"), cluster.port + 2), timeout=harness.HANG_S) as plain:
         plain.sendall(b"\0\0\0\2hi")
         said = b""
         while part := plain.recv(100):

@@ -2,17 +2,24 @@
 import json
 from collections import Counter
 
+import pytest
+
 from harness import wait_until
+
+pytestmark = pytest.mark.gate
 
 LAB = ("--runtime", "hollow", "--workers", "6", "--managers", "1")
 ZONE = "attribute:ecs.availability-zone"
 
 
 def register(lab, family, memory=64, constraints=(), **more):
-    lab.aws("create-cluster")
+    lab.client().create_cluster()
     container = {"name": "main", "image": "none", "command": ["true"], "memory": memory, "cpu": 64, **more}
-    lab.aws("register-task-definition", "--family", family, "--container-definitions", json.dumps([container]),
-            *(["--placement-constraints", *constraints] if constraints else []))
+    if constraints:
+        lab.aws("register-task-definition", "--family", family, "--container-definitions", json.dumps([container]),
+                "--placement-constraints", *constraints)
+    else:
+        lab.client().register_task_definition(family=family, containerDefinitions=[container])
 
 
 def member_of(expression):
@@ -21,8 +28,8 @@ def member_of(expression):
 
 def workers_of(lab):
     """ARN of a container instance -> its zone."""
-    arns = lab.aws("list-container-instances")["containerInstanceArns"]
-    described = lab.aws("describe-container-instances", "--container-instances", *arns)["containerInstances"]
+    ecs = lab.client()
+    described = ecs.describe_container_instances(containerInstances=ecs.list_container_instances()["containerInstanceArns"])["containerInstances"]
     return {each["containerInstanceArn"]: {a["name"]: a.get("value") for a in each["attributes"]}["ecs.availability-zone"]
             for each in described}
 
@@ -102,7 +109,7 @@ def test_a_service_keeps_to_its_rules(lab):
                       "--placement-constraints", json.dumps([constraint]), "--placement-strategy", json.dumps(strategy))
     assert created["service"]["placementConstraints"] == [constraint]
     assert created["service"]["placementStrategy"] == strategy
-    lab.aws("wait", "services-stable", "--services", "web")
+    lab.aws_wait("services-stable", services=["web"])
     assert Counter(task.zone for task in lab.tasks()) == {"us-east-1a": 3, "us-east-1b": 3}
     assert len({task.worker for task in lab.tasks()}) == 2
 
@@ -114,6 +121,6 @@ def test_a_service_keeps_to_its_rules(lab):
             "--placement-constraints", json.dumps([constraint, {"type": "distinctInstance"}]))
     allowed = sum(zone != "us-east-1c" for zone in zones.values())
     events = wait_until("the service says why", lambda: [
-        e["message"] for e in lab.service("alone")["events"] if "unable to place" in e["message"]], 20)
+        e["message"] for e in lab.service("alone")["events"] if "unable to place" in e["message"]])
     assert 'encountered error "DistinctInstance placement constraint unsatisfied."' in events[0]
-    wait_until("the others run", lambda: lab.service("alone")["runningCount"] == allowed, 20)
+    wait_until("the others run", lambda: lab.service("alone")["runningCount"] == allowed)

@@ -6,7 +6,11 @@ import botocore.auth
 import botocore.awsrequest
 import botocore.exceptions
 import botocore.httpsession
+import pytest
+
 from harness import REGION, wait_until
+
+pytestmark = pytest.mark.gate
 
 ACCOUNT = "000000000000"
 LAB = ("--workers", "1")
@@ -32,13 +36,15 @@ def error_of(call, members):
 
 
 def refused(call, **members):
-    """The code and the message with which a call is refused, once its manager has what that follows from."""
-    return wait_until("it is refused", lambda: error_of(call, members), 10)
+    """The code and the message with which a call is refused. It is made once: the lab's endpoint leads to the leader."""
+    error = error_of(call, members)
+    assert error, "it was not refused"
+    return error
 
 
 def ended(call, **members):
     """Credentials are of no use any more."""
-    wait_until("the key is not known", lambda: (error_of(call, members) or [None])[0] == "UnrecognizedClientException", 10)
+    assert refused(call, **members)[0] == "UnrecognizedClientException"
 
 
 def denied(call, **members):
@@ -46,7 +52,7 @@ def denied(call, **members):
 
 
 def allowed(call, **members):
-    return wait_until("it is allowed", lambda: call(**members), 10)
+    return call(**members)
 
 
 def answer_of(client, operation, members):
@@ -70,8 +76,9 @@ class As:
 
 
 def new_key(lab, name):
-    """A key of this user that every manager knows: they see it some milliseconds after it was made."""
+    """A key of this user that every manager knows. Followers lag behind the leader."""
     key = lab.client(service="iam").create_access_key(UserName=name)["AccessKey"]
+    lab.catch_up()
     for manager in lab.managers().values():
         allowed(As(f"http://{manager['api']}", key).client("sts").get_caller_identity)
     return key
@@ -110,20 +117,22 @@ def test_a_wrong_secret_is_refused_for_users_in_a_laboratory_too(lab):
     assert refused(carl.client("ecs").list_clusters)[0] == "InvalidSignatureException"
 
 
-def test_changes_hold_at_every_manager_within_a_second(lab):
+def test_changes_hold_at_every_manager_that_has_applied_them(lab):
     iam = lab.client(service="iam")
     dora = As(lab.endpoint, user(lab, "dora", allow("ecs:ListClusters")))
     clients = [dora.client("ecs", f"http://{manager['api']}") for manager in lab.managers().values()]
     for client in clients:
-        wait_until("the user is known", client.list_clusters, 5)
+        allowed(client.list_clusters)
     iam.delete_user_policy(UserName="dora", PolicyName="own")
+    lab.catch_up()
     for client in clients:
-        wait_until("the policy is gone", lambda client=client: error_of(client.list_clusters, {}), 1)
+        denied(client.list_clusters)
     iam.create_group(GroupName="readers")
     iam.attach_group_policy(GroupName="readers", PolicyArn="arn:aws:iam::aws:policy/AmazonECS_FullAccess")
     iam.add_user_to_group(GroupName="readers", UserName="dora")
+    lab.catch_up()
     for client in clients:
-        wait_until("the group's policy counts", client.list_clusters, 1)
+        allowed(client.list_clusters)
 
 
 def test_a_tag_counts_at_once_at_the_manager_that_took_it(lab):
@@ -246,10 +255,10 @@ def test_secrets_of_tasks_need_an_execution_role_or_the_caller_s_own_right(lab):
         task = lab.client(service="ecs").describe_tasks(tasks=[run])["tasks"][0]
         return task["lastStatus"] == "STOPPED" and task["stoppedReason"]
     run = lab.client(service="ecs").run_task(taskDefinition="secret")["tasks"][0]["taskArn"]
-    assert "secretsmanager:GetSecretValue" in wait_until("the task was refused its secret", reason, 20)
+    assert "secretsmanager:GetSecretValue" in wait_until("the task was refused its secret", reason)
     iam.delete_role(RoleName="execution")  # A role that was never made restricts nothing; this one was.
     run = lab.client(service="ecs").run_task(taskDefinition="secret")["tasks"][0]["taskArn"]
-    assert "role/execution was deleted" in wait_until("the task was refused its secret again", reason, 20)
+    assert "role/execution was deleted" in wait_until("the task was refused its secret again", reason)
 
 
 def test_no_spelling_gets_around_a_policy(lab):

@@ -32,7 +32,7 @@ class Front(http.server.BaseHTTPRequestHandler):
             status = 503 if statuses == [503] else statuses.pop(0)
         else:
             headers = {name: self.headers[name] for name in ("Content-Type", "Content-Encoding")}
-            with urllib.request.urlopen(urllib.request.Request(self.server.behind + self.path, body, headers), timeout=30) as answer:
+            with urllib.request.urlopen(urllib.request.Request(self.server.behind + self.path, body, headers), timeout=harness.HANG_S) as answer:
                 status = answer.status
             self.server.passed.append(body)
         self.send_response(status)
@@ -55,7 +55,7 @@ def prometheus(tmp_path):
         yield f"http://{at}"
     finally:
         child.kill()
-        child.wait(30)
+        child.wait(harness.HANG_S)
 
 
 @pytest.fixture
@@ -79,7 +79,7 @@ def front(prometheus, tmp_path, monkeypatch):
 
 
 def query(prometheus, text, at):
-    with urllib.request.urlopen(f"{prometheus}/api/v1/query?{urllib.parse.urlencode({'query': text, 'time': at})}", timeout=10) as answer:
+    with urllib.request.urlopen(f"{prometheus}/api/v1/query?{urllib.parse.urlencode({'query': text, 'time': at})}", timeout=harness.HANG_S) as answer:
         return json.load(answer)["data"]["result"]
 
 
@@ -96,13 +96,13 @@ def test_each_minute_arrives_once(front, prometheus, fresh_lab):
     lab.client(service="cloudwatch").put_metric_data(Namespace="Shop/Web", MetricData=[
         {"MetricName": "AnswerTime", "Unit": "Seconds", "Dimensions": [{"Name": "HostName", "Value": "ä \"1\""}], "Values": [minute, 10],
          "Timestamp": datetime.datetime.fromtimestamp(first + 60 * minute, datetime.timezone.utc)} for minute in range(3)])
-    wait_until("the leader tries again", lambda: counts(lab)["retries_total"] > 1, 20)
-    wait_until("Prometheus answers", lambda: query(prometheus, "vector(1)", first), 30)
+    wait_until("the leader tries again", lambda: counts(lab)["retries_total"] > 1)
+    wait_until("Prometheus answers", lambda: query(prometheus, "vector(1)", first))
 
     dead = lab.leader()
     lab.cais("kill", dead)
     front.statuses[:] = [429, 400]  # The minute that is refused is an empty one.
-    done = wait_until("the next leader has sent all", lambda: (found := counts(lab))["until_seconds"] >= first + 4 * 60 and found, 30)
+    done = wait_until("the next leader has sent all", lambda: (found := counts(lab))["until_seconds"] >= first + 4 * 60 and found)
     assert (done["samples_total"], done["samples_refused_total"]) == (4 * 8, 0)  # Three minutes, and that the series have ended.
     (series,) = query(prometheus, "shop_web_answer_time_average[10m]", first + 300)
     assert series == {"metric": {"__name__": "shop_web_answer_time_average", "host_name": "ä \"1\"", "job": "cais", "unit": "Seconds"},
@@ -112,8 +112,8 @@ def test_each_minute_arrives_once(front, prometheus, fresh_lab):
 
     # A manager that was away meanwhile goes on where the last leader has got to.
     lab.cais("start", dead)
-    wait_until("it leads again", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, dead).returncode == 0, 30)
-    again = wait_until("it has taken over", lambda: (found := counts(lab, dead))["until_seconds"] >= done["until_seconds"] and found, 30)
+    wait_until("it leads again", lambda: lab.verb("managers", "transfer", "--dir", lab.directory, dead).returncode == 0)
+    again = wait_until("it has taken over", lambda: (found := counts(lab, dead))["until_seconds"] >= done["until_seconds"] and found)
     assert again["samples_total"] == 0
     assert len([body for body in front.passed if b"shop_web" in body]) == 4
     said = "".join(log.read_text(errors="replace") for log in lab.directory.glob("*/log"))

@@ -4,6 +4,10 @@ import urllib.request
 import botocore.exceptions
 import pytest
 
+import harness
+
+pytestmark = pytest.mark.gate
+
 LAB = ("--managers=1", "--zones=1", "--workers=0")
 
 # Service, call, its parameters; the error's code and text, as the client has read them.
@@ -28,5 +32,5 @@ def test_what_is_not_served_is_named(lab, service, call, parameters, code, text)
 
 def test_a_presigned_link_tells_who_made_it(lab):
     link = lab.client(service="sts").generate_presigned_url("get_caller_identity", ExpiresIn=60)
-    with urllib.request.urlopen(link, timeout=10) as answer:
+    with urllib.request.urlopen(link, timeout=harness.HANG_S) as answer:
         assert b"<Arn>arn:aws:iam::000000000000:root</Arn>" in answer.read()

@@ -63,7 +63,7 @@ def world(tmp_path_factory):
                  "portMappings": [{"containerPort": 80, "hostPort": 80}]}])
         ecs.put_cluster_capacity_providers(cluster="default", capacityProviders=["FARGATE", "FARGATE_SPOT"],
                                            defaultCapacityProviderStrategy=[{"capacityProvider": "FARGATE", "weight": 1}])
-        wait_until("both workers are there", lambda: site.verb("workers", "list").count("FARGATE") == 2, machines.START_S)
+        wait_until("both workers are there", lambda: site.verb("workers", "list").count("FARGATE") == 2)
         subnet = make_subnet(ec2)
 
         def network(group, public="ENABLED"):
@@ -96,7 +96,7 @@ def await_answer(task, fetch):
     def answer():
         metadata = json.loads(fetch() or "{}")
         return metadata.get("Labels", {}).get("com.amazonaws.ecs.task-arn") == task["taskArn"] and metadata
-    return wait_until(f"{machines.id_of(task)} answers", answer, 20)
+    return wait_until(f"{machines.id_of(task)} answers", answer)
 
 
 def test_tasks_are_reached_at_an_address_of_the_pool_or_of_their_worker(world):
@@ -132,17 +132,17 @@ def test_cloud_map_has_ipv6_addresses(world):
                              serviceRegistries=[{"registryArn": registry["Arn"]}])
     (task,) = world.site.running(1, serviceName="web")
     wait_until("the name has the address", lambda: machines.run(
-        "dig", "+short", "-p", 4513, f"@{world.a.address}", "web.internal", "AAAA").stdout.split() == [ipv6_of(task)], 10)
+        "dig", "+short", "-p", 4513, f"@{world.a.address}", "web.internal", "AAAA").stdout.split() == [ipv6_of(task)])
 
 
 def test_a_task_makes_way_for_one_that_names_its_port(world):
     fixed = run_on(world.site, "FARGATE_SPOT", "fixed", taskDefinition="bridge")
     await_answer(fixed, lambda: harness.fetch((world.b.address, 80)))
-    port = wait_until("another port is shown", lambda: next((port for _, port, _ in bindings_of(world, world.shared) if port != 80), None), 10)
+    port = wait_until("another port is shown", lambda: next((port for _, port, _ in bindings_of(world, world.shared) if port != 80), None))
     await_answer(world.shared, lambda: harness.fetch((world.b.address, port)))
 
 
 def test_an_address_goes_with_its_task(world):
     world.ecs.stop_task(task=world.pooled["taskArn"])
-    wait_until("the machine does not answer for it", lambda: not world.a.run("ip", "neighbour", "show", "proxy").stdout, 20)
+    wait_until("the machine does not answer for it", lambda: not world.a.run("ip", "neighbour", "show", "proxy").stdout)
     assert harness.fetch((POOL, 80), timeout=0.5) is None

@@ -108,7 +108,7 @@ def go_through_faults(lab, directory, ecs, sqs):
     def at_full_speed(limit):
         before = depths(sqs)
         hurry(directory, limit)
-        wait_until("messages are taken from both queues", lambda: all(0 < now < was for now, was in zip(depths(sqs), before)), 60, every=0.02)
+        wait_until("messages are taken from both queues", lambda: all(0 < now < was for now, was in zip(depths(sqs), before)), every=0.02)
 
     leader, others = lab.leader(), lab.followers()
     at_full_speed(2500)
@@ -125,7 +125,7 @@ def go_through_faults(lab, directory, ecs, sqs):
     at_full_speed(7500)
     done = lab.verb("workers", "drain", worker, "--deadline", "1s", "--dir", lab.directory / lab.leader())
     assert done.returncode == 0, done.stdout + done.stderr
-    wait_until("its task has stopped", lambda: ecs.describe_tasks(tasks=[drained.arn])["tasks"][0]["lastStatus"] == "STOPPED", 60)
+    wait_until("its task has stopped", lambda: ecs.describe_tasks(tasks=[drained.arn])["tasks"][0]["lastStatus"] == "STOPPED")
     at_full_speed(MESSAGES)
     lab.cais("restore-zone", zone)
 
@@ -137,22 +137,22 @@ def test_a_burst_is_worked_off_though_the_leader_dies_a_zone_fails_and_a_worker_
     track_backlog(lab, "tracked")
     step_by_alarms(lab, "stepped")
     assert counts(ecs) == {(0, 0)}
-    wait_until("the new leader counts what is sent", lambda: measured(lab, "NumberOfMessagesSent", "Sum", "jobs.fifo"), 20)
+    wait_until("the new leader counts what is sent", lambda: measured(lab, "NumberOfMessagesSent", "Sum", "jobs.fifo"))
 
     with concurrent.futures.ThreadPoolExecutor(2 * SENDERS) as pool:
         for sent in [pool.submit(burst, lab, tmp_path, name, sender) for name in QUEUES.values() for sender in range(SENDERS)]:
             sent.result()
-    wait_until("both services have their maximum", lambda: counts(ecs) == {(MOST, MOST)}, 60)
-    wait_until("the metrics have the burst", lambda: sum(measured(lab, "NumberOfMessagesSent", "Sum")) >= MESSAGES, 20)
+    wait_until("both services have their maximum", lambda: counts(ecs) == {(MOST, MOST)})
+    wait_until("the metrics have the burst", lambda: sum(measured(lab, "NumberOfMessagesSent", "Sum")) >= MESSAGES)
     go_through_faults(lab, tmp_path, ecs, sqs)
-    wait_until("the queues are empty", lambda: depths(sqs) == [0, 0], 120, every=0.3)
-    wait_until("no task is left", lambda: counts(ecs) == {(0, 0)}, 90, every=0.3)
+    wait_until("the queues are empty", lambda: depths(sqs) == [0, 0], every=0.3)
+    wait_until("no task is left", lambda: counts(ecs) == {(0, 0)}, every=0.3)
 
     assert MESSAGES / 2 < max(measured(lab, VISIBLE, "Maximum")) < 2 * MESSAGES
     assert sum(measured(lab, "NumberOfEmptyReceives", "Sum")) > 0
     for queue in QUEUES.values():
         history = tmp_path / f"{queue}.history"
-        judged = subprocess.run([CHECK, history], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=60)
+        judged = subprocess.run([CHECK, history], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=harness.HANG_S)
         assert judged.returncode == 0, f"{history}: {judged.stdout}"
         received = {int(line.split()[1]) % consumer.AGAIN for line in history.read_text().splitlines() if line.startswith("receive")}
         assert received == set(range(MESSAGES))

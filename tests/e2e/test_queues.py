@@ -15,6 +15,8 @@ import test_task_roles as roles
 from harness import exposed, wait_until
 from test_alarms import new_python
 
+pytestmark = pytest.mark.gate
+
 LAB = ("--workers", "1", "--runtime", "process")
 ARN = "arn:aws:sqs:us-east-1:000000000000:"
 POLLS = 1100
@@ -35,12 +37,12 @@ def test_debians_boto3_asks_in_forms(lab):
 @pytest.mark.skipif(not new_python(), reason="no boto3 of December 2025 or later: CAIS_NEW_PYTHON names its Python")
 def test_todays_boto3_asks_a_follower_in_json(lab):
     api = lab.managers()[lab.followers()[0]]["api"]
-    subprocess.run([new_python(), "-B", queued.__file__, f"http://{api}", "json"], check=True, timeout=120)
+    subprocess.run([new_python(), "-B", queued.__file__, f"http://{api}", "json"], check=True, timeout=harness.HANG_S)
 
 
 def test_the_cli_gets_a_message_that_was_posted_to_the_queues_url(lab):
     url = make(lab, "posted")
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", lab.port, timeout=10)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", lab.port, timeout=harness.HANG_S)) as connection:
         connection.request("POST", "/000000000000/posted/", "Action=SendMessage&Version=2012-11-05&MessageBody=by+its+url",
                            {**harness.SIGNED, "Content-Type": "application/x-www-form-urlencoded"})
         assert queued.md5("by its url") in connection.getresponse().read().decode()
@@ -52,7 +54,7 @@ def long_poll(api, url):
     host, port = api.split(":")
     body = json.dumps({"QueueUrl": url, "WaitTimeSeconds": 20})
     head = {**harness.SIGNED, "Host": api, "X-Amz-Target": "AmazonSQS.ReceiveMessage", "Content-Length": len(body)}
-    connection = socket.create_connection((host, int(port)), 30)
+    connection = socket.create_connection((host, int(port)), harness.HANG_S)
     connection.sendall("".join(["POST / HTTP/1.1\r\n", *(f"{name}: {value}\r\n" for name, value in head.items()), "\r\n", body]).encode())
     return connection
 
@@ -93,7 +95,7 @@ def test_a_topic_delivers_to_queues_that_allow_it(lab):
     (got,) = sqs.receive_message(QueueUrl=raw, MaxNumberOfMessages=10, MessageAttributeNames=[".*"])["Messages"]
     assert (got["Body"], got["MessageAttributes"]) == ("for queues", attributes)
     assert bodies(sqs, closed) == []
-    wait_until("it is counted", lambda: exposed(lab.managers()[lab.leader()]["api"])["cais_queues_undelivered_total"] == 2, 10)
+    wait_until("it is counted", lambda: exposed(lab.managers()[lab.leader()]["api"])["cais_queues_undelivered_total"] == 2)
     assert "policy does not allow sqs:SendMessage to sns.amazonaws.com" in logs_of(lab)
 
 
@@ -106,9 +108,9 @@ def test_a_forgotten_queue_says_so_before_it_is_full(lab):
     body = "never-in-a-log".ljust(744)
     for _ in range(8):
         sqs.send_message(QueueUrl=url, MessageBody=body)
-    wait_until("the leader warns", lambda: "queue.filling queue=forgotten bytes=8000 limit=10000" in logs_of(lab), 10)
+    wait_until("the leader warns", lambda: "queue.filling queue=forgotten bytes=8000 limit=10000" in logs_of(lab))
     api = lab.managers()[lab.leader()]["api"]
-    wait_until("/metrics has it", lambda: exposed(api).get('cais_queue_bytes{queue="forgotten"}') == 8000, 10)
+    wait_until("/metrics has it", lambda: exposed(api).get('cais_queue_bytes{queue="forgotten"}') == 8000)
     for _ in range(2):
         sqs.send_message(QueueUrl=url, MessageBody=body)
     assert queued.code_of(sqs.send_message, QueueUrl=url, MessageBody=body) == "RequestThrottled"
@@ -118,7 +120,7 @@ def test_a_forgotten_queue_says_so_before_it_is_full(lab):
             LookupAttributes=[{"AttributeKey": "EventSource", "AttributeValue": "sqs.amazonaws.com"}])["Events"]
         return [event["EventName"] for event in found]
     sqs.purge_queue(QueueUrl=url)
-    wait_until("the audit trail has the purge", lambda: "PurgeQueue" in recorded(), 10)
+    wait_until("the audit trail has the purge", lambda: "PurgeQueue" in recorded())
     assert not [name for name in recorded() if "Message" in name] and "never-in-a-log" not in logs_of(lab)
 
 
@@ -151,13 +153,13 @@ def test_a_task_works_by_its_role_and_by_a_queues_policy(lab):
 
 def test_messages_and_their_timers_outlive_the_leader(lab):
     leader, others = lab.leader(), lab.followers()
-    sqs = lab.client(lab.managers()[others[0]]["api"], service="sqs", timeout=30)
+    sqs = lab.client(lab.managers()[others[0]]["api"], service="sqs")
     url = make(lab, "kept.fifo", FifoQueue="true", ContentBasedDeduplication="true")
     entries = [{"Id": str(n), "MessageBody": str(n), "MessageGroupId": "one"} for n in range(10)]
     sqs.send_message_batch(QueueUrl=url, Entries=entries)
     assert bodies(sqs, url, VisibilityTimeout=2) == list("0123456789")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        again = pool.submit(bodies, sqs, url, WaitTimeSeconds=20)
+        again = pool.submit(bodies, sqs, url, WaitTimeSeconds=20, VisibilityTimeout=3600)
         lab.cais("kill", leader)
         assert again.result() == list("0123456789")
     sqs.send_message_batch(QueueUrl=url, Entries=entries)

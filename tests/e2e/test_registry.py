@@ -38,12 +38,12 @@ class Hub:
         """The login of who has any key of the lab, by the CLI."""
         done = subprocess.run(
             [harness.AWS, "--endpoint-url", self.lab.endpoint, "ecr", "get-login-password"], stdout=subprocess.PIPE, text=True,
-            timeout=60, check=True, env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab",
+            timeout=harness.HANG_S, check=True, env={"PATH": os.environ["PATH"], "AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab",
                                          "AWS_DEFAULT_REGION": harness.REGION, "AWS_CONFIG_FILE": "/dev/null"})
         return self.login("lab", done.stdout)
 
     def skopeo(self, *words, **more):
-        done = subprocess.run(["/usr/bin/skopeo", "--insecure-policy", *map(str, words)], capture_output=True, text=True, timeout=60, **more)
+        done = subprocess.run(["/usr/bin/skopeo", "--insecure-policy", *map(str, words)], capture_output=True, text=True, timeout=harness.HANG_S, **more)
         return done.stderr if done.returncode else ""
 
     def login(self, name, password):
@@ -103,7 +103,7 @@ def test_what_is_pushed_runs_on_all_workers(hub):
     ecs = define(hub, f"{made['repositoryUri']}:v7")
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=3)
     tasks = wait_until("it runs", lambda: (found := hub.lab.tasks()) and len(found) == 3 and
-                       all(task.status == "RUNNING" for task in found) and found, 30)
+                       all(task.status == "RUNNING" for task in found) and found)
     assert len({task.worker for task in tasks}) == 3
     assert {task.raw["containers"][0]["imageDigest"] for task in tasks} == {digest_of(hub.layout)}
 
@@ -122,16 +122,16 @@ def test_policies_say_who_pushes_and_pulls(hub):
     assert "403" in hub.push(login, "team/api:v1")
     arn = "arn:aws:ecr:us-east-1:000000000000:repository/team/*"
     iam.put_user_policy(PolicyDocument=allow("ecr:*", arn), **put)
-    wait_until("the same login may push", lambda: hub.push(login, "team/api:v1") == "", 5)
+    assert hub.push(login, "team/api:v1") == "", "the same login may push"
     iam.put_user_policy(PolicyDocument=allow(PULL, arn), **put)
-    wait_until("and no more", lambda: "ecr:PutImage" in hub.push(login, "team/api:v2"), 5)
+    assert "ecr:PutImage" in hub.push(login, "team/api:v2")
     assert hub.pull(login, "team/api:v1") == ""
     trail = hub.lab.client(service="cloudtrail")
     pushes = trail.lookup_events(LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "PutImage"}])["Events"]
     assert {"ann"} <= {event.get("Username") for event in pushes}
     assert any('"imageTag":"v2"' in event["CloudTrailEvent"] for event in pushes)
     iam.delete_access_key(UserName="ann", AccessKeyId=key["AccessKeyId"])
-    wait_until("the login ends with its key", lambda: "unauthorized" in hub.pull(login, "team/api:v1"), 5)
+    assert "unauthorized" in hub.pull(login, "team/api:v1"), "the login ends with its key"
 
 
 def test_images_are_pulled_as_the_execution_role(hub):
@@ -143,9 +143,9 @@ def test_images_are_pulled_as_the_execution_role(hub):
     ecs = define(hub, f"{OWN_NAME}/job:v1", executionRoleArn=role["Arn"])
 
     def outcome():
-        [placed] = wait_until("a place", lambda: ecs.run_task(taskDefinition="web")["tasks"], 10)
+        [placed] = wait_until("a place", lambda: ecs.run_task(taskDefinition="web")["tasks"])
         [task] = wait_until("it has begun or ended", lambda: [
-            task for task in ecs.describe_tasks(tasks=[placed["taskArn"]])["tasks"] if task["lastStatus"] in ("RUNNING", "STOPPED")], 60)
+            task for task in ecs.describe_tasks(tasks=[placed["taskArn"]])["tasks"] if task["lastStatus"] in ("RUNNING", "STOPPED")])
         return task["lastStatus"], json.dumps(task, default=str)
 
     status, said = outcome()

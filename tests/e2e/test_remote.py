@@ -14,7 +14,7 @@ import botocore.credentials
 import pytest
 
 import harness
-from harness import CAIS, PATIENCE, wait_until
+from harness import CAIS, HANG_S, wait_until
 from managers import Managers
 from own_machine import on_a_machine_of_its_own
 
@@ -31,7 +31,7 @@ class Laptop:
 
     def __init__(self, home, endpoint, **variables):
         self.endpoint = endpoint
-        self.variables = {"PATH": os.environ["PATH"], "HOME": str(home), "CAIS_CONFIG": os.devnull, **variables}
+        self.variables = {"PATH": os.environ["PATH"], "HOME": str(home), "CAIS_CONFIG": os.devnull, **harness.passed_on(), **variables}
 
     def having(self, key):
         words = {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"],
@@ -43,7 +43,7 @@ class Laptop:
         return [str(word) for word in (CAIS, *(("--endpoint", endpoint) if endpoint else ()), *words)]
 
     def run(self, *words, endpoint=None, given=b"", **variables):
-        done = subprocess.run(self.line(words, endpoint), input=given, capture_output=True, timeout=60 * PATIENCE,
+        done = subprocess.run(self.line(words, endpoint), input=given, capture_output=True, timeout=HANG_S,
                               env={**self.variables, **{name: str(value) for name, value in variables.items()}})
         done.stderr = done.stderr.decode()
         return done
@@ -73,12 +73,6 @@ def allow(actions, resource="*", **more):
     return {"Effect": "Allow", "Action": actions, "Resource": resource, **more}
 
 
-def everywhere(lab):
-    """Every manager has what was changed until now: each judges calls by its own tables."""
-    for manager in lab.managers().values():
-        lab.client(manager["api"]).list_clusters()
-
-
 def key_of_user(lab, name, *statements, managed=None):
     iam = lab.client(service="iam")
     iam.create_user(UserName=name)
@@ -87,7 +81,7 @@ def key_of_user(lab, name, *statements, managed=None):
     if managed:
         iam.attach_user_policy(UserName=name, PolicyArn=f"arn:aws:iam::aws:policy/{managed}")
     key = iam.create_access_key(UserName=name)["AccessKey"]
-    everywhere(lab)
+    lab.catch_up()  # Each manager judges calls by its own tables.
     return key
 
 
@@ -135,10 +129,10 @@ def tasks(lab):
 
     def running(name):
         return [task.id for task in lab.tasks(service=name) if task.status == "RUNNING"]
-    found = {name: wait_until(f"{name} runs", lambda: running(name), 30)[0] for name in ("web", "bank")}
+    found = {name: wait_until(f"{name} runs", lambda: running(name))[0] for name in ("web", "bank")}
     for task in found.values():
         wait_until("it has written", lambda: b"hello" in subprocess.run(
-            [CAIS, "logs", "--dir", lab.directory, task], capture_output=True, timeout=60).stdout, 20)
+            [CAIS, "logs", "--dir", lab.directory, task], capture_output=True, timeout=HANG_S).stdout)
     return found
 
 
@@ -161,7 +155,7 @@ def test_the_verbs_work_by_an_endpoint(lab, admin, tasks, tmp_path):
     survey = admin.json("version", "--check")
     assert survey["upToDate"] and [one["compared"] for one in survey["managers"] + survey["workers"]] == ["same"] * 6
 
-    record = json.loads(wait_until("it is recorded", lambda: admin.out("audit", "--json", "--name", "Backup"), 10))
+    record = json.loads(wait_until("it is recorded", lambda: admin.out("audit", "--json", "--name", "Backup")))
     assert record["userIdentity"]["userName"] == "admin" and record["sourceIPAddress"].startswith("127.")
 
 
@@ -175,13 +169,13 @@ def test_logs_and_commands_are_streams(lab, admin, tasks):
     done = admin.run("exec", "web", "sh", "-c", "cat; echo bad >&2; exit 7", given=much)
     assert (done.returncode, done.stdout == much, done.stderr) == (7, True, "bad\n")
     assert admin.out("exec", "web", "echo", "plain", endpoint=lab.endpoint) == b"plain\n"
-    record = json.loads(wait_until("it is recorded", lambda: admin.out("audit", "--json", "--name", "ExecInTask", "--most", "1"), 10))
+    record = json.loads(wait_until("it is recorded", lambda: admin.out("audit", "--json", "--name", "ExecInTask", "--most", "1")))
     assert record["userIdentity"]["userName"] == "admin" and record["resources"][0]["ARN"] == f"{ECS}task/default/{tasks['web']}"
 
     with admin.start("exec", "web", "sh", "-c", "echo $$; exec sleep 600") as silent:
         pid = int(silent.stdout.readline())
         silent.kill()
-    wait_until("the command ends with its operator", lambda: not os.path.exists(f"/proc/{pid}"), 10)
+    wait_until("the command ends with its operator", lambda: not os.path.exists(f"/proc/{pid}"))
 
 
 def test_policies_decide_and_give_no_way_to_more(lab, laptop, admin_key, tmp_path):
@@ -237,7 +231,7 @@ def said_in_session(lab, key, action, question, frames=b""):
         "Host": host, "Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": f"Cais.{action}"})
     botocore.auth.SigV4Auth(botocore.credentials.Credentials(key["AccessKeyId"], key["SecretAccessKey"]), "cais", harness.REGION).add_auth(asked)
     headers = {**asked.headers, "Connection": "Upgrade", "Upgrade": "cais-ask/1", "Content-Length": len(body)}
-    with socket.create_connection(tuple(host.split(":")), timeout=20 * PATIENCE) as line, line.makefile("rb") as answer:
+    with socket.create_connection(tuple(host.split(":")), timeout=HANG_S) as line, line.makefile("rb") as answer:
         line.sendall(("POST / HTTP/1.1\r\n" + "".join(f"{name}: {value}\r\n" for name, value in headers.items()) + f"\r\n{body}").encode())
         head = b"".join(iter(lambda: answer.readline().strip(), b""))
         if b" 101 " not in head:
@@ -271,11 +265,11 @@ def test_input_is_acknowledged_in_sums_while_the_client_does_not_read(lab, tasks
     directory, = lab.directory.glob(f"w*/tasks/{task}")
     command = b"".join(field(1, word.encode()) for word in ("sh", "-c", f"head -c {count} >{copy}"))
     agent, theirs = socket.socketpair()
-    agent.settimeout(20 * PATIENCE)
+    agent.settimeout(HANG_S)
     with agent, theirs, agent.makefile("rb") as answer:
         subprocess.run([CAIS, "beside", task], stdin=theirs, cwd=directory, check=True)
         agent.sendall(framed(field(1, field(1, task.encode()) + field(7, command))) + framed(field(4, b"x")) * count)
-        wait_until("the command has read all", lambda: copy.exists() and copy.stat().st_size == count, 20)
+        wait_until("the command has read all", lambda: copy.exists() and copy.stat().st_size == count)
         taken = []
         while (frame := answer.read(int.from_bytes(answer.read(4), "big")))[0] >> 3 == 8:  # Frame.taken, until End
             taken.append(frame[1])
@@ -292,7 +286,7 @@ def test_a_question_writes_no_lines_into_the_log(lab, admin_key, tasks):
 
 def test_a_task_is_no_operator_whatever_its_role_allows(laptop, admin, tasks):
     where = admin.out("logs", "--stderr", tasks["bank"]).decode().strip()
-    given = json.loads(subprocess.run(["curl", "-fsS", "--noproxy", "*", where], capture_output=True, check=True, timeout=30).stdout)
+    given = json.loads(subprocess.run(["curl", "-fsS", "--noproxy", "*", where], capture_output=True, check=True, timeout=HANG_S).stdout)
     task = laptop.having({**given, "SessionToken": given["Token"]})
     assert "credentials of a task may not call it" in task.refusal("workers", "list")
     assert "credentials of a task may not call it" in task.refusal("exec", "web", "true")
@@ -366,10 +360,10 @@ def test_a_manager_goes_while_it_carries_a_session(lab, admin, tasks, how):
         command.stdin.flush()
         assert command.stdout.readline() == b"before\n"
         os.kill(pid, how)
-        wait_until("it has ended", lambda: not os.path.exists(f"/proc/{pid}"), 20)
-        assert command.communicate(b"after\n", timeout=60 * PATIENCE)[0] == b"after\n" and command.returncode == 0
+        wait_until("it has ended", lambda: not os.path.exists(f"/proc/{pid}"))
+        assert command.communicate(b"after\n", timeout=HANG_S)[0] == b"after\n" and command.returncode == 0
     lab.cais("start", first)
-    wait_until("it is back", lambda: lab.client(lab.managers()[first]["api"]).list_clusters(), 30)
+    wait_until("it is back", lambda: lab.client(lab.managers()[first]["api"]).list_clusters())
 
 
 def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
@@ -393,7 +387,7 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
             signed = subprocess.run(
                 ["curl", "-sS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:cais", "--user", f"{made[0]['key']['id']}:{made[0]['secret']}",
                  "-H", "X-Amz-Target: Cais.Backup", "-H", "Content-Type: application/x-amz-json-1.1", "-d", "{}", plain + "/"],
-                capture_output=True, text=True, check=True, timeout=30)
+                capture_output=True, text=True, check=True, timeout=HANG_S)
             assert "needs HTTPS" in signed.stdout
 
             assert board.json("managers", "list")["leader"] == "m1"

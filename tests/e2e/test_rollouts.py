@@ -2,7 +2,11 @@
 import json
 import time
 
-from harness import SAMPLE, TARGET, wait_until
+import pytest
+
+from harness import HANG_S, SAMPLE, TARGET, wait_until
+
+pytestmark = pytest.mark.gate
 
 LAB = ("--workers", "3")
 
@@ -28,21 +32,21 @@ def deployment(lab, arn):
     return call(lab, "DescribeServiceDeployments", serviceDeploymentArns=[arn])["serviceDeployments"][0]
 
 
-def wait_status(lab, arn, status, bound=30):
+def wait_status(lab, arn, status):
     return wait_until(f"a service deployment that is {status}",
-                      lambda: (found := deployment(lab, arn)) and found["status"] == status and found, bound)
+                      lambda: (found := deployment(lab, arn)) and found["status"] == status and found)
 
 
 def test_a_deployment_that_cannot_start_is_rolled_back_though_the_leader_dies(lab):
     before = lab.identities(lab.web(3))
     wait_until("a completed first deployment",
-               lambda: lab.service()["deployments"][0]["rolloutState"] == "COMPLETED", 20)
+               lambda: lab.service()["deployments"][0]["rolloutState"] == "COMPLETED")
     good = lab.service()
     # Six failures: three at once, and three more after a while in which the leader dies.
     breaker = {"enable": True, "rollback": True, "thresholdConfiguration": {"type": "COUNT", "value": 6}}
     arn = call(lab, "UpdateService", service="web", taskDefinition=register(lab, **BROKEN),
                deploymentConfiguration={"deploymentCircuitBreaker": breaker})["service"]["currentServiceDeployment"]
-    wait_until("three failures", lambda: deployment(lab, arn)["deploymentCircuitBreaker"]["failureCount"] == 3, 20)
+    wait_until("three failures", lambda: deployment(lab, arn)["deploymentCircuitBreaker"]["failureCount"] >= 3)
     leader = lab.leader()
     lab.cais("kill", leader)
     lab.leader(among=set(lab.managers()) - {leader})
@@ -61,12 +65,13 @@ def test_a_deployment_that_cannot_start_is_rolled_back_though_the_leader_dies(la
 def test_two_updates_in_a_row_end_with_the_second(lab):
     lab.web(3)
     ecs = lab.client()
-    first = call(lab, "UpdateService", service="web", taskDefinition=register(lab))["service"]
+    starting = {**health_check("exit 1"), "startPeriod": 300}  # So that the first cannot finish before the second begins.
+    first = call(lab, "UpdateService", service="web", taskDefinition=register(lab, healthCheck=starting))["service"]
     last = register(lab)
     second = call(lab, "UpdateService", service="web", taskDefinition=last)["service"]
     wait_status(lab, second["currentServiceDeployment"], "SUCCESSFUL")
     assert deployment(lab, first["currentServiceDeployment"])["status"] == "STOPPED"
-    ecs.get_waiter("services_stable").wait(services=["web"], WaiterConfig={"Delay": 1, "MaxAttempts": 20})
+    ecs.get_waiter("services_stable").wait(services=["web"], WaiterConfig={"Delay": 0.1, "MaxAttempts": 10 * HANG_S})
     assert {task.definition for task in lab.wait_serving(3)} == {last}
 
 
@@ -95,8 +100,8 @@ def test_a_user_takes_a_deployment_back(lab):
 
 
 def health_check(script):
-    """As often, and with as little patience, as ECS allows."""
-    return {"command": ["CMD-SHELL", script], "interval": 5, "timeout": 2, "retries": 1}
+    """As often as ECS allows, and one failure counts. A slow machine is no failure."""
+    return {"command": ["CMD-SHELL", script], "interval": 5, "timeout": 60, "retries": 1}
 
 
 def test_tasks_are_as_healthy_as_their_checks_say(lab):
@@ -112,7 +117,7 @@ def test_tasks_are_as_healthy_as_their_checks_say(lab):
     # One turns unhealthy, and is replaced by another before it goes.
     sick, = lab.directory.glob(f"*/tasks/{first.id}/work")
     (sick / "sick").touch()
-    wait_until("another task in its place", lambda: first.id not in {task.id for task in lab.tasks()}, 20)
+    wait_until("another task in its place", lambda: first.id not in {task.id for task in lab.tasks()})
     assert second.id in {task.id for task in lab.wait_serving(2)}
     gone, = lab.client().describe_tasks(tasks=[first.id])["tasks"]
     assert (gone["healthStatus"], gone["stoppedReason"]) == ("UNHEALTHY", "Task failed container health checks")

@@ -25,13 +25,13 @@ def start(*words, user=USER, **more):
     return subprocess.Popen(
         [ROOTLESS, *words], cwd="/", stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **more,
         env={"HOME": user.pw_dir, "PATH": "/usr/local/bin:/usr/bin:/bin", "CAIS": str(harness.CAIS.resolve()),
-             "CAIS_PATIENCE": str(harness.PATIENCE), "CAIS_WORKER_LOST_MS": str(int(3000 * harness.PATIENCE)), "PYTHONPATH": str(harness.ROOT / "tests" / "e2e")})
+             "CAIS_PATIENCE": str(harness.PATIENCE), **harness.passed_on(), "PYTHONPATH": str(harness.ROOT / "tests" / "e2e")})
 
 
 def run(*words, timeout=60, **more):
     """Its status, what it printed, and what it complained of."""
     with start(*words, **more) as process:
-        out, problem = process.communicate(timeout=timeout * harness.PATIENCE)
+        out, problem = process.communicate(timeout=timeout)
     return process.returncode, out, problem
 
 
@@ -63,7 +63,7 @@ def serve(lab):
 def story():
     """In there."""
     check = ("worker", "--check", "--runtime", "runc", "--dir", pathlib.Path.home() / "worker")
-    wait_until("a container can be started", lambda: harness.Lab.verb(*check).returncode == 0, 60)
+    wait_until("a container can be started", lambda: harness.Lab.verb(*check).returncode == 0)
     up = lab_verb("up", *LAB)
     assert "tasks     containers" in up, up
     lab = harness.Lab(pathlib.Path.home() / ".local/state/cais/lab", 4510)
@@ -71,7 +71,7 @@ def story():
     assert lab.verb("logs", "web").stdout.count("here I am") == TASKS
     assert lab.verb("exec", first.id, "--", "id", "-u").stdout == "0\n"
     lab.client().stop_task(task=first.arn)
-    wait_until("it has stopped", lambda: first.id in {t.id for t in lab.tasks(desired="STOPPED") if t.status == "STOPPED"}, 30)
+    wait_until("it has stopped", lambda: first.id in {t.id for t in lab.tasks(desired="STOPPED") if t.status == "STOPPED"})
     assert {t.id for t in others} < {t.id for t in lab.wait_serving(TASKS)}
     lab_verb("down", "--purge")
     assert not lab.directory.exists()
@@ -79,14 +79,14 @@ def story():
 
 def lab_verb(*words):
     """A verb as it is typed, with no word about where the lab is."""
-    done = harness.Lab.verb("lab", *words, timeout=90)
+    done = harness.Lab.verb("lab", *words)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
 
 @rootless
 def test_a_lab_runs_containers():
-    status, out, problem = run("/usr/bin/python3", "-B", "-c", "import test_rootless; test_rootless.story()", timeout=300)
+    status, out, problem = run("/usr/bin/python3", "-B", "-c", "import test_rootless; test_rootless.story()", timeout=3 * harness.HANG_S)
     assert status == 0, out + problem
 
 
@@ -113,9 +113,9 @@ def test_nothing_is_left(ends):
         assert process.stdout.readline() == "there\n"
         assert harness.processes_naming("sleep 86399")
         ends(process)
-        assert process.wait(20 * harness.PATIENCE) != 0
-    wait_until("all processes have ended", lambda: not harness.processes_naming("sleep 8639"), 20)
-    wait_until("its control groups are gone", lambda: scopes() == before, 20)
+        assert process.wait(harness.HANG_S) != 0
+    wait_until("all processes have ended", lambda: not harness.processes_naming("sleep 8639"))
+    wait_until("its control groups are gone", lambda: scopes() == before)
 
 
 @rootless

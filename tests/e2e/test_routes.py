@@ -46,7 +46,7 @@ def site(tmp_path_factory):
 def socket_in(site, where, address="0.0.0.0", kind=socket.SOCK_STREAM):
     with inside(site.network(where)):
         made = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind)
-    made.settimeout(10 * harness.PATIENCE)
+    made.settimeout(harness.HANG_S)
     return made
 
 
@@ -66,7 +66,7 @@ def connected(site, caller, callee, address, port=80, called_port=None):
                 client.settimeout(listener.gettimeout())
                 undo.pop_all()
                 return client
-        with wait_until(f"{address} is reached", dial, 20) as client, listener.accept()[0] as server:
+        with wait_until(f"{address} is reached", dial) as client, listener.accept()[0] as server:
             server.settimeout(listener.gettimeout())
             yield client, server
 
@@ -86,7 +86,7 @@ def listed(site, name):
 
 
 def subnet_of(site, name):
-    return ipaddress.ip_network(wait_until(f"{name} has a subnet", lambda: listed(site, name).get("subnet"), 20))
+    return ipaddress.ip_network(wait_until(f"{name} has a subnet", lambda: listed(site, name).get("subnet")))
 
 
 def ipv6_of(address):
@@ -111,7 +111,7 @@ def all_of_cais(machine):
 def stop(site, *tasks):
     ecs = site.client()
     arns = [ecs.stop_task(task=task["taskArn"])["task"]["taskArn"] for task in tasks]
-    wait_until("they have stopped", lambda: {each["lastStatus"] for each in ecs.describe_tasks(tasks=arns)["tasks"]} == {"STOPPED"}, 20)
+    wait_until("they have stopped", lambda: {each["lastStatus"] for each in ecs.describe_tasks(tasks=arns)["tasks"]} == {"STOPPED"})
 
 
 def test_tasks_reach_each_other_as_themselves(site):
@@ -152,7 +152,7 @@ def test_ipv6_takes_the_same_ways(site, name):
         pytest.skip("this kernel has no IPv6")
     there, here = (ipv6_of(subnet_of(site, each)[1]) for each in (name, "a"))
     ping = ("busybox", "ping", "-c1", "-W1", there)
-    wait_until("the other gateway answers", lambda: site.machines["a"].run(*ping, check=False).returncode == 0, 20)
+    wait_until("the other gateway answers", lambda: site.machines["a"].run(*ping, check=False).returncode == 0)
     assert json.loads(site.machines["a"].run("ip", "-json", "route", "get", there).stdout)[0]["prefsrc"] == here
 
 
@@ -161,9 +161,12 @@ def test_tasks_stop_passing_as_their_machine_when_groups_begin_to_count(site):
     a, b, ec2 = site.machines["a"], site.machines["b"], site.client("ec2")
     (group,) = ec2.describe_security_groups()["SecurityGroups"]
     rule = {"GroupId": group["GroupId"], "IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
-    for change, caller in ((ec2.authorize_security_group_ingress, a.address), (ec2.revoke_security_group_ingress, address_of(site.own["a"]))):
+
+    def step(change, caller):
         change(**rule)
-        wait_until(f"{caller} calls", lambda: seen_as(site, site.own["a"], b, b.address, port=8081) == caller, 5)
+        wait_until(f"{caller} calls", lambda: seen_as(site, site.own["a"], b, b.address, port=8081) == caller)
+    machines.without_periodic_check(lambda: step(ec2.authorize_security_group_ingress, a.address),
+                                    lambda: step(ec2.revoke_security_group_ingress, address_of(site.own["a"])))
 
 
 def test_much_and_large_passes_the_overlay(site):
@@ -180,7 +183,7 @@ def test_much_and_large_passes_the_overlay(site):
         one.sendto(sent[:20000], (address_of(site.own["c"]), 5353))
         assert other.recv(65536) == sent[:20000]
         other.settimeout(0.1)  # The first that must not be fragmented teaches its sender the way's MTU.
-        assert wait_until("1,450 bytes arrive", lambda: one.sendto(sent[:1450], (address_of(site.own["c"]), 5353)) and other.recv(65536), 10) == sent[:1450]
+        assert wait_until("1,450 bytes arrive", lambda: one.sendto(sent[:1450], (address_of(site.own["c"]), 5353)) and other.recv(65536)) == sent[:1450]
 
 
 def test_a_peer_can_send_from_its_own_addresses_alone(site):
@@ -198,13 +201,13 @@ def test_ways_outlive_agents_and_managers(site):
             daemon.kill()
         talks(site, site.own["b"], site.own["c"])
         c.agent.start()
-        wait_until("the overlay is taken up", lambda: c.agent.log().count("network.overlay_up") == 2, 20)
+        wait_until("the overlay is taken up", lambda: c.agent.log().count("network.overlay_up") == 2)
         assert overlay_processes(c) == before
 
         # Without managers the next agent makes anew what is gone, and a connection survives that.
         c.agent.kill()
         c.run("sh", "-c", "ip link delete $(wg show interfaces); nft flush ruleset; ip rule flush protocol " + PROTOCOL)
-        wait_until("wireguard-go has ended", lambda: not overlay_processes(c), 10)
+        wait_until("wireguard-go has ended", lambda: not overlay_processes(c))
         c.agent.start()
         assert seen_as(site, site.own["c"], site.bridged["b"], site.machines["b"].address, called_port=8080) == address_of(site.own["c"])
         client.sendall(b"still")
@@ -220,7 +223,7 @@ def test_a_route_by_hand_stays_and_counts(site):
     a.agent.kill()
     a.agent.start()
     asked = ("ip", "-json", "route", "get", address_of(site.own["b"]), "from", str(subnet_of(site, "a")[1]))
-    wait_until("tasks go by it", lambda: json.loads(a.run(*asked).stdout)[0]["gateway"] == "192.168.1.1", 20)
+    wait_until("tasks go by it", lambda: json.loads(a.run(*asked).stdout)[0]["gateway"] == "192.168.1.1")
     a.run("ip", "route", "delete", subnet, "via", "192.168.1.1")
     assert json.loads(a.run(*asked).stdout)[0]["gateway"] == b.address
 
@@ -243,7 +246,7 @@ def test_who_asks_for_a_taken_subnet_gets_another_and_keeps_it(site):
 
     d.power_off()
     site.verb("workers", "remove", "d")
-    wait_until("the others forget it", lambda: not device_to(site.machines["a"], subnet), 20)
+    wait_until("the others forget it", lambda: not device_to(site.machines["a"], subnet))
 
 
 def test_two_workers_of_one_machine_have_their_own_ways(site):
@@ -285,7 +288,7 @@ def test_a_worker_without_an_overlay_says_so(site):
         pytest.skip("this kernel has WireGuard")
     assert "modprobe tun" in e.run(harness.CAIS, "worker", "--check", check=False).stdout
     site.workers(e)
-    wait_until("it says so", lambda: "network.no_way workers=2 first=192.168.1.1" in e.agent.log() and "modprobe tun" in e.agent.log(), 20)
+    wait_until("it says so", lambda: "network.no_way workers=2 first=192.168.1.1" in e.agent.log() and "modprobe tun" in e.agent.log())
     (task,) = site.start_tasks("e", **AWSVPC)
     talks(site, task, site.own["c"])
     assert seen_as(site, task, site.bridged["b"], site.machines["b"].address, called_port=8080) == e.address
@@ -300,4 +303,4 @@ def test_nothing_is_left_after_the_worker_and_its_last_task(site):
     for pid, _ in harness.processes_of_tasks()[machines.id_of(host)]:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
-    wait_until("nothing is left", lambda: not all_of_cais(c), 20)
+    wait_until("nothing is left", lambda: not all_of_cais(c))

@@ -34,18 +34,18 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
         manager.stop()
         manager.words[0] = str(harness.CAIS)
         manager.start()
-        loser = wait_until("one says so", lambda: next((each for each in (a, b) if "network.subnet_contested" in each.agent.log()), None), 30)
+        loser = wait_until("one says so", lambda: next((each for each in (a, b) if "network.subnet_contested" in each.agent.log()), None))
         winner = b if loser is a else a
         for machine in (a, b):
-            assert site.fetch(machine, address_of(tasks[machine.name])) == "here"
+            assert site.fetch(machine, address_of(tasks[machine.name]), timeout=harness.HANG_S) == "here"
         ecs = site.client()
         (refused,) = ecs.start_task(containerInstances=[site.instance(loser.name)], **AWSVPC)["tasks"]
-        reason = wait_until("it is refused", lambda: ecs.describe_tasks(tasks=[refused["taskArn"]])["tasks"][0].get("stoppedReason"), 20)
+        reason = wait_until("it is refused", lambda: ecs.describe_tasks(tasks=[refused["taskArn"]])["tasks"][0].get("stoppedReason"))
         assert "is another worker's" in reason
 
         ecs.stop_task(task=tasks[loser.name]["taskArn"])
         subnet = wait_until("it has moved", lambda: next(
-            each.get("subnet") for each in json.loads(site.verb("workers", "list", "--json"))["workers"] if each["name"] == loser.name), 30)
+            each.get("subnet") for each in json.loads(site.verb("workers", "list", "--json"))["workers"] if each["name"] == loser.name))
         (task,) = site.start_tasks(loser.name, **AWSVPC)
         assert ipaddress.ip_address(address_of(task)) in ipaddress.ip_network(subnet)
-        wait_until("the other's task reaches it", lambda: site.fetch(tasks[winner.name], address_of(task)) == "here", 20)
+        wait_until("the other's task reaches it", lambda: site.fetch(tasks[winner.name], address_of(task)) == "here")

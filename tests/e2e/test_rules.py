@@ -13,7 +13,6 @@ from test_notifications import Hooks, follow, serving
 from test_policies import As, allow, allowed, denied, trust, user
 
 LAB = ("--workers", "3", "--runtime", "process")
-SOON = 30
 CLUSTER = "arn:aws:ecs:us-east-1:000000000000:cluster/default"
 ROLE = "arn:aws:iam::000000000000:role/runner"
 JOB = {"TaskDefinitionArn": "job"}
@@ -112,16 +111,16 @@ def test_an_event_runs_a_task_whose_changes_reach_all_kinds_of_targets(lab, even
          {"Arn": CLUSTER, "RoleArn": ROLE, "EcsParameters": JOB, "InputTransformer": {"InputPathsMap": {"code": "$.detail.code"}, "InputTemplate": overrides}})
     with serving(Hooks()) as hooks:
         sns.subscribe(TopicArn=topic, Protocol="http", Endpoint=hooks.url + "/")
-        follow(wait_until("the question", lambda: hooks.messages("/", "SubscriptionConfirmation"), SOON)[0]["SubscribeURL"])
+        follow(wait_until("the question", lambda: hooks.messages("/", "SubscriptionConfirmation"))[0]["SubscribeURL"])
         lab.aws("put-events", "--entries", json.dumps([{"Source": "shop", "DetailType": "order", "Detail": '{"code": "3"}'}]), service="events")
-        assert wait_until("the topic tells", lambda: hooks.texts("/"), SOON) == ['"it ended with 3"']
+        assert wait_until("the topic tells", lambda: hooks.texts("/")) == ['"it ended with 3"']
         hooks.shutdown()
 
-    wait_until("the queue has the task's end", lambda: any(event["detail"]["lastStatus"] == "STOPPED" for event in queue.bodies()), SOON)
+    wait_until("the queue has the task's end", lambda: any(event["detail"]["lastStatus"] == "STOPPED" for event in queue.bodies()))
     changes = queue.bodies()
     assert [event["detail"]["version"] for event in changes] == list(range(1, len(changes) + 1))
     assert "exitCode" not in changes[0]["detail"]["containers"][0] and changes[0]["detail"]["desiredStatus"] == "RUNNING"
-    lines = wait_until("the log group has it", lambda: logs.filter_log_events(logGroupName="/aws/events/failed-jobs")["events"], SOON)
+    lines = wait_until("the log group has it", lambda: logs.filter_log_events(logGroupName="/aws/events/failed-jobs")["events"])
     assert [(line["logStreamName"], json.loads(line["message"])) for line in lines] == [("failed", changes[-1])]
 
     shown = [json.loads(line) for line in Lab.verb("events", "--aws", "--after", "0", "--dir", lab.directory / lab.leader()).stdout.splitlines()]
@@ -137,13 +136,13 @@ def test_a_hook_that_stalls_or_fails_holds_up_no_other(lab, events, web):
     rule(events, "hooks", {"source": ["hooks"]}, hook(events, "stalls", url + "/stalls"), hook(events, "later", url + "/later", InputPath="$.detail.n"),
          hook(events, "gone", url + "/gone", **lost))
     put(events, "hooks", {"n": 1}, {"n": 2})
-    wait_until("both have come", lambda: len(web.heard.get("/later", [])) == 3, SOON)
+    wait_until("both have come", lambda: len(web.heard.get("/later", [])) == 3)
     assert web.heard["/later"] == [("t", 1), ("t", 1), ("t", 2)]
     assert {body["detail"]["n"] for _, body in web.heard["/stalls"]} == {1}
-    wait_until("both are dead letters", lambda: [event["detail"] for event in dead.bodies()] == [{"n": 1}, {"n": 2}], SOON)
+    wait_until("both are dead letters", lambda: [event["detail"] for event in dead.bodies()] == [{"n": 1}, {"n": 2}])
     assert dead.messages[0]["MessageAttributes"]["ERROR_MESSAGE"]["StringValue"] == "the answer is 404"
     assert "target.given_up source=arn:aws:events:us-east-1:000000000000:rule/hooks" in (lab.directory / lab.leader() / "log").read_text()
-    wait_until("only the stalled ones wait", lambda: counted(lab, "waiting") == 2, SOON)
+    wait_until("only the stalled ones wait", lambda: counted(lab, "waiting") == 2)
     events.remove_targets(Rule="hooks", Ids=["0", "1", "2"])
 
 
@@ -153,7 +152,7 @@ def test_a_hook_is_called_only_where_the_operator_allows(lab, events):
     own = f"http://{lab.managers()[lab.leader()]['api']}/"
     rule(events, "inward", {"source": ["inward"]}, hook(events, "inward", own, DeadLetterConfig={"Arn": dead.arn}))
     put(events, "inward", {})
-    wait_until("it is a dead letter", dead.bodies, SOON)
+    wait_until("it is a dead letter", dead.bodies)
     assert "--notify does not allow" in dead.messages[0]["MessageAttributes"]["ERROR_MESSAGE"]["StringValue"]
 
 
@@ -182,13 +181,13 @@ def test_each_run_happens_once_although_the_leader_dies_in_its_second(lab, event
         scheduler.create_schedule(
             Name=name, ScheduleExpression=f"at({datetime.datetime.fromtimestamp(second, datetime.timezone.utc):%Y-%m-%dT%H:%M:%S})",
             FlexibleTimeWindow={"Mode": "OFF"}, Target={"Arn": CLUSTER, "RoleArn": ROLE, "EcsParameters": JOB})
-    wait_until("the second is near", lambda: time.time() >= second - 0.05, SOON, every=0.005)
+    wait_until("the second is near", lambda: time.time() >= second - 0.05, every=0.005)
     for first in (0, 10, 20):
         put(events, "steps", *({"n": number} for number in range(first, first + 10)))
     lab.cais("kill", leader)
 
-    wait_until("all have run", lambda: all(started_by(lab, f"chronos-schedule/{name}") for name in names), SOON)
-    wait_until("nothing waits", lambda: len(queue.bodies()) >= 30 and counted(lab, "waiting") == 0 and counted(lab, "delivered") > 0, SOON)
+    wait_until("all have run", lambda: all(started_by(lab, f"chronos-schedule/{name}") for name in names))
+    wait_until("nothing waits", lambda: len(queue.bodies()) >= 30 and counted(lab, "waiting") == 0 and counted(lab, "delivered") > 0)
     assert [len(started_by(lab, f"chronos-schedule/{name}")) for name in names] == [1] * len(names)
     assert queue.bodies() == list(range(30))
     steps = [number for _, number in web.heard["/steps"]]
@@ -201,6 +200,6 @@ def test_terraform_s_second_plan_is_empty(lab, events, terraform):  # noqa: F811
     terraform("apply", "-auto-approve")
     terraform("plan", "-detailed-exitcode")
     events.put_events(Entries=[{"Source": "shop", "DetailType": "report", "Detail": '{"day": "today", "code": "0"}'}])
-    wait_until("the report runs", lambda: started_by(lab, "events-rule/report-asked"), SOON)
+    wait_until("the report runs", lambda: started_by(lab, "events-rule/report-asked"))
     terraform("destroy", "-auto-approve")
     assert lab.client(service="scheduler").list_schedule_groups(NamePrefix="rep")["ScheduleGroups"] == []

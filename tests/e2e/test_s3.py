@@ -69,8 +69,8 @@ def lab(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def s3(lab):
-    client = lab.client(service="s3", timeout=60)
-    wait_until("a bucket can be made", lambda: client.create_bucket(Bucket="ready"), 30)
+    client = lab.client(service="s3")
+    wait_until("a bucket can be made", lambda: client.create_bucket(Bucket="ready"))
     return client
 
 
@@ -96,7 +96,7 @@ def environment_task(lab, family, role, key):
         (task,) = lab.client().describe_tasks(tasks=[arn])["tasks"]
         return task if task["lastStatus"] == "STOPPED" else None
 
-    return wait_until("the task has stopped", stopped, 30)
+    return wait_until("the task has stopped", stopped)
 
 
 def test_environment_files_come_from_the_store(lab, s3):
@@ -131,7 +131,7 @@ def test_a_role_that_was_made_a_moment_ago_reads_its_file(lab, s3, tmp_path):
         iam.put_role_policy(RoleName=name, PolicyName="look", PolicyDocument=json.dumps(may_read("ready")))
         (task,) = ecs.run_task(taskDefinition="quick", overrides={"executionRoleArn": role})["tasks"]
         told = tmp_path / harness.Task(task).id
-        assert wait_until("it has run", told.read_text, 20) == "soup\n"  # A read of the API would have the manager commit.
+        assert wait_until("it has run", told.read_text) == "soup\n"  # A read of the API would have the manager commit.
 
 
 @test_firelens.pytestmark
@@ -220,12 +220,12 @@ def test_chunks_are_checked_by_their_signatures(lab, s3):
             "Content-Encoding": "aws-chunked", "x-amz-decoded-content-length": str(sum(map(len, chunks)))})
         auth.add_auth(request)
         body = change(b"".join(auth.body(request, chunks)))
-        connection = http.client.HTTPConnection("127.0.0.1", lab.port, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", lab.port, timeout=harness.HANG_S)
         connection.request("PUT", f"/ready/{key}", body, dict(request.headers.items()))
         answer = connection.getresponse()
         return answer.status, answer.read()
 
-    wait_until("her key counts", lambda: put("whole")[0] == 200, 10)
+    assert put("whole")[0] == 200
     assert s3.get_object(Bucket="ready", Key="whole")["Body"].read() == b"".join(chunks)
     for number in range(50):  # The store may be at any point then.
         status, text = put(f"changed/{number}", lambda body: body.replace(b"the end", b"the odd"))

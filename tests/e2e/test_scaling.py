@@ -26,14 +26,14 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     scaling.put_scheduled_action(**WEB, ScheduledActionName="soon", Schedule=f"at({soon:%Y-%m-%dT%H:%M:%S})",
                                  Timezone="Asia/Tokyo", ScalableTargetAction={"MinCapacity": 2, "MaxCapacity": 3})
     leader = lab.leader()
-    wait_until("it is almost due", lambda: soon.replace(microsecond=0).timestamp() - time.time() < 0.3, 10, every=0.02)
+    wait_until("it is almost due", lambda: soon.replace(microsecond=0).timestamp() - time.time() < 0.3, every=0.02)
     lab.cais("kill", leader)
-    wait_until("two tasks", lambda: lab.service()["runningCount"] == 2, 30)
+    wait_until("two tasks", lambda: lab.service()["runningCount"] == 2)
     (target,) = scaling.describe_scalable_targets(ServiceNamespace="ecs")["ScalableTargets"]
     assert (target["MinCapacity"], target["MaxCapacity"]) == (2, 3)
     lab.cais("start", leader)
     ecs.delete_service(service="web", force=True)
-    wait_until("its name is free", lambda: lab.service()["status"] == "INACTIVE", 30)
+    wait_until("its name is free", lambda: lab.service()["status"] == "INACTIVE")
 
 
 def test_a_service_follows_its_load_though_the_leader_dies(lab):
@@ -41,13 +41,13 @@ def test_a_service_follows_its_load_though_the_leader_dies(lab):
     ecs.create_cluster()
     register(ecs, BUSY)
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=1)
-    wait_until("a task", lambda: lab.service()["runningCount"] == 1, 20)
+    wait_until("a task", lambda: lab.service()["runningCount"] == 1)
     scaling.register_scalable_target(**WEB, MinCapacity=1, MaxCapacity=3)
     scaling.put_scaling_policy(
         **WEB, PolicyName="busy", PolicyType="TargetTrackingScaling", TargetTrackingScalingPolicyConfiguration={
             "TargetValue": 60, "ScaleInCooldown": 0, "ScaleOutCooldown": 0,
             "PredefinedMetricSpecification": {"PredefinedMetricType": "ECSServiceAverageCPUUtilization"}})
-    wait_until("three tasks", lambda: lab.service()["runningCount"] == 3, 30)
+    wait_until("three tasks", lambda: lab.service()["runningCount"] == 3)
     newest = scaling.describe_scaling_activities(ServiceNamespace="ecs")["ScalingActivities"][0]
     assert newest["Description"] == "Setting desired count to 3."
     assert newest["Cause"].startswith("policy busy: ECSServiceAverageCPUUtilization is "), newest
@@ -55,6 +55,6 @@ def test_a_service_follows_its_load_though_the_leader_dies(lab):
     lab.cais("kill", lab.leader())
     register(ecs, "sleep 600")
     ecs.update_service(service="web", taskDefinition="web")
-    wait_until("one task is left", lambda: lab.service()["desiredCount"] == lab.service()["runningCount"] == 1, 60)
+    wait_until("one task is left", lambda: lab.service()["desiredCount"] == lab.service()["runningCount"] == 1)
     scaling.deregister_scalable_target(**WEB)
     assert scaling.describe_scaling_policies(ServiceNamespace="ecs")["ScalingPolicies"] == []

@@ -40,22 +40,22 @@ def test_a_service_grows_when_its_answers_are_slow(lab):
                                 ComparisonOperator="GreaterThanThreshold", AlarmActions=[policy["PolicyARN"]])
 
     def ask(path):
-        with urllib.request.urlopen(urllib.request.Request(url + path, headers={"User-Agent": 'a "b" c'}), timeout=20) as answer:
+        with urllib.request.urlopen(urllib.request.Request(url + path, headers={"User-Agent": 'a "b" c'}), timeout=harness.HANG_S) as answer:
             return answer.read()
 
     def points(metric, **asked):
         now = datetime.datetime.now(datetime.timezone.utc)
         return cloudwatch.get_metric_statistics(**metric, StartTime=now - 5 * MINUTE, EndTime=now + MINUTE, Period=3600, **asked)["Datapoints"]
 
-    wait_until("a second task is wanted", lambda: all(ask(path) for path in ("/", "/", "/slow")) and lab.service("hello")["desiredCount"] == 2, 60)
+    wait_until("a second task is wanted", lambda: all(ask(path) for path in ("/", "/", "/slow")) and lab.service("hello")["desiredCount"] == 2)
     cause = scaling.describe_scaling_activities(ServiceNamespace="ecs")["ScalingActivities"][0]["Cause"]
     assert cause == "monitor alarm slow in state ALARM triggered policy more"
     point = max(points(latency, ExtendedStatistics=["p0", "p95"]), key=lambda point: point["ExtendedStatistics"]["p95"])
     assert point["Unit"] == "Seconds" and point["ExtendedStatistics"]["p0"] < 1.9 < point["ExtendedStatistics"]["p95"]
-    assert 0 < max(point["Average"] for point in points({**latency, "Dimensions": [balancer]}, Statistics=["Average"])) < 20
+    assert 0 < max(point["Average"] for point in points({**latency, "Dimensions": [balancer]}, Statistics=["Average"])) < harness.HANG_S  # Not milliseconds.
     for name in ("NewConnectionCount", "ProcessedBytes"):
         metric = {**latency, "MetricName": name, "Dimensions": [balancer]}
-        wait_until(name, lambda metric=metric: sum(point["Sum"] for point in points(metric, Statistics=["Sum"])) >= 3, 20)
+        wait_until(name, lambda metric=metric: sum(point["Sum"] for point in points(metric, Statistics=["Sum"])) >= 3)
 
     def slow_entries():
         ask("/slow")
@@ -63,10 +63,10 @@ def test_a_service_grows_when_its_answers_are_slow(lab):
             return []
         return logs.filter_log_events(logGroupName="/aws/elasticloadbalancing/logs/env_a", filterPattern="slow")["events"]
 
-    event = wait_until("a slow request is in the access log", slow_entries, 30)[0]
+    event = wait_until("a slow request is in the access log", slow_entries)[0]
     fields = shlex.split(event["message"])
     assert event["logStreamName"].startswith(balancer["Value"] + "/")
     assert len(fields) == 29 and float(fields[6]) > 1.9
     assert (fields[2], fields[8], fields[16]) == (balancer["Value"], "200", group["TargetGroupArn"])
     assert fields[12:14] == [f"GET {url}/slow HTTP/1.1", r"a \x22b\x22 c"]
-    wait_until("two tasks run", lambda: lab.service("hello")["runningCount"] == 2, 30)
+    wait_until("two tasks run", lambda: lab.service("hello")["runningCount"] == 2)

@@ -21,7 +21,7 @@ def metric(lab, name, more=""):
     """The leader's figure for the service's target group."""
     balancer, _, group = resource_label(lab).partition("/targetgroup/")
     line = f'cais_target_group_{name}{{load_balancer="{balancer}",target_group="targetgroup/{group}"{more}}} '
-    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=5) as answer:
+    with urllib.request.urlopen(f"http://{lab.managers()[lab.leader()]['api']}/metrics", timeout=harness.HANG_S) as answer:
         return next(int(said[len(line):]) for said in answer.read().decode().splitlines() if said.startswith(line))
 
 
@@ -35,16 +35,16 @@ def test_a_service_follows_its_requests(lab):
             "TargetValue": 600, "ScaleInCooldown": 0, "ScaleOutCooldown": 0, "PredefinedMetricSpecification": {
                 "PredefinedMetricType": "ALBRequestCountPerTarget", "ResourceLabel": resource_label(lab)}})
     with Traffic((host, int(port))) as traffic:
-        wait_until("three tasks", lambda: lab.service("hello")["runningCount"] == 3, 60)
-        wait_until("all of them answer", lambda: len(traffic.tasks) == 3, 30)
+        wait_until("three tasks", lambda: lab.service("hello")["runningCount"] == 3)
+        wait_until("all of them answer", lambda: len(traffic.tasks) == 3)
     assert traffic.failures == []
     newest = scaling.describe_scaling_activities(ServiceNamespace="ecs")["ScalingActivities"][0]
     assert re.fullmatch(r"policy asked: ALBRequestCountPerTarget is [\d.]+ a minute, and the target 600.0 a minute",
                         newest["Cause"]), newest
 
     least = traffic.answered * 0.95  # A process of HAProxy that is replaced takes its last counts with it.
-    wait_until("the last answers are counted", lambda: metric(lab, "responses_total", ',code="2xx"') >= least, 10)
+    wait_until("the last answers are counted", lambda: metric(lab, "responses_total", ',code="2xx"') >= least)
     assert metric(lab, "requests_total") >= least
     assert metric(lab, "responses_total", ',code="5xx"') == metric(lab, "connection_errors_total") == 0
-    wait_until("one task is left", lambda: lab.service("hello")["desiredCount"] == lab.service("hello")["runningCount"] == 1, 60)
-    wait_until("one target is left", lambda: (metric(lab, "healthy_hosts"), metric(lab, "unhealthy_hosts")) == (1, 0), 10)
+    wait_until("one task is left", lambda: lab.service("hello")["desiredCount"] == lab.service("hello")["runningCount"] == 1)
+    wait_until("one target is left", lambda: (metric(lab, "healthy_hosts"), metric(lab, "unhealthy_hosts")) == (1, 0))

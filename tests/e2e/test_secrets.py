@@ -10,6 +10,8 @@ import pytest
 import harness
 from harness import Task, no_containers, wait_until
 
+pytestmark = pytest.mark.gate
+
 LAB = ("--workers", "3")
 TELLS = ["sh", "-c", 'printf %s "$DB" | sha256sum; exec sleep 1000']
 
@@ -39,7 +41,7 @@ def wait_told(lab, service, count, text):
         tasks = lab.tasks(service=service)
         return tasks if len(tasks) == count and all(
             task.status == "RUNNING" and told_by(lab, task) == digest(text) for task in tasks) else None
-    return wait_until(f"{count} tasks with the newest value", told, 30)
+    return wait_until(f"{count} tasks with the newest value", told)
 
 
 def run_to_its_end(ecs, family):
@@ -49,7 +51,7 @@ def run_to_its_end(ecs, family):
     def ended():
         task = ecs.describe_tasks(tasks=[arn])["tasks"][0]
         return task if task["lastStatus"] == "STOPPED" else None
-    return wait_until("it has ended", ended, 20)
+    return wait_until("it has ended", ended)
 
 
 def test_a_service_gets_the_value_of_its_deployment(lab):
@@ -74,7 +76,7 @@ def test_a_member_and_a_former_version_can_be_meant(lab):
     for stage, user in (("", "two"), ("AWSPREVIOUS", "one")):
         ecs = register(lab, "login", f"{arn}:user:{stage}:")
         task = Task(ecs.run_task(taskDefinition="login")["tasks"][0])
-        wait_until("it has told", lambda task=task: told_by(lab, task), 20)
+        wait_until("it has told", lambda task=task: told_by(lab, task))
         assert told_by(lab, task) == digest(user)
         ecs.stop_task(task=task.arn)
 
@@ -85,7 +87,7 @@ def test_a_parameter_is_given_by_its_name_and_its_arn(lab):
     for value_from in ("/prod/url", arn):
         ecs = register(lab, "parameter", value_from)
         task = Task(ecs.run_task(taskDefinition="parameter")["tasks"][0])
-        wait_until("it has told", lambda task=task: told_by(lab, task), 20)
+        wait_until("it has told", lambda task=task: told_by(lab, task))
         assert told_by(lab, task) == digest("one")
         ecs.stop_task(task=task.arn)
 
@@ -105,7 +107,7 @@ def test_a_task_without_its_secret_says_what_to_do(lab):
     assert "it was deleted" in run_to_its_end(ecs, "late")["stoppedReason"]
     secrets.restore_secret(SecretId="late")
     task = Task(ecs.run_task(taskDefinition="late")["tasks"][0])
-    wait_until("it has told", lambda: told_by(lab, task), 20)
+    wait_until("it has told", lambda: told_by(lab, task))
     assert told_by(lab, task) == digest("here")
     ecs.stop_task(task=task.arn)
 
@@ -141,14 +143,14 @@ def test_values_are_in_no_log_no_dump_and_no_metric(lab):
     assert value not in str(refused.value)
     ecs = register(lab, "hidden", "hidden")
     task = Task(ecs.run_task(taskDefinition="hidden")["tasks"][0])
-    wait_until("it has told", lambda: told_by(lab, task), 20)
+    wait_until("it has told", lambda: told_by(lab, task))
     for log, text in harness.logs_below(lab.directory).items():
         assert value not in text, log
     assert value not in json.dumps(ecs.describe_tasks(tasks=[task.arn]), default=str)
     for name, manager in lab.managers().items():
-        with urllib.request.urlopen(f"http://{manager['api']}/metrics", timeout=10) as metrics:
+        with urllib.request.urlopen(f"http://{manager['api']}/metrics", timeout=harness.HANG_S) as metrics:
             assert value not in metrics.read().decode()
-        dump = wait_until("the dump has it", lambda name=name: dumped(lab, name, '"name":"hidden"'), 10)
+        dump = wait_until("the dump has it", lambda name=name: dumped(lab, name, '"name":"hidden"'))
         assert value not in dump and value.encode().hex() not in dump
     ecs.stop_task(task=task.arn)
 
@@ -173,6 +175,6 @@ def test_a_registry_takes_the_login_that_is_a_secret(fresh_lab, tmp_path, monkey
         fresh_lab.client(service="secretsmanager").create_secret(
             Name="registry", SecretString=json.dumps({"username": "u", "password": "p"}))
         arn = ecs.run_task(taskDefinition="private")["tasks"][0]["taskArn"]
-        wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING", 60)
+        wait_until("it runs", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "RUNNING")
         ecs.stop_task(task=arn)
-        wait_until("it has ended", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "STOPPED", 60)
+        wait_until("it has ended", lambda: ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "STOPPED")

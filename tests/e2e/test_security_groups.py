@@ -22,11 +22,11 @@ def curl(task, address, patience_s):
     """The exit code of a call from a task, or (None) from the machine."""
     spaces = pathlib.Path("/run/cais").glob(f"*/{task['taskArn'].rsplit('/', 1)[1]}/namespaces/*") if task else []
     entering = [word for space in spaces for word in ("nsenter", f"--net={space}")]
-    return subprocess.run([*entering, "curl", "-so", "/dev/null", "--connect-timeout", str(patience_s), f"http://{address}/"], timeout=60).returncode
+    return subprocess.run([*entering, "curl", "-so", "/dev/null", "--connect-timeout", str(patience_s), f"http://{address}/"], timeout=harness.HANG_S).returncode
 
 
 def wait_reached(task, address):
-    wait_until(f"{address} answers", lambda: curl(task, address, 0.5) == 0, 20)
+    wait_until(f"{address} answers", lambda: curl(task, address, 0.5) == 0)
 
 
 def is_dropped(task, address):
@@ -73,11 +73,11 @@ def guard_the_database(lab, image):
     subprocess.run(["nft", "flush", "ruleset"], check=True)
     for worker in lab.workers():
         lab.cais("start", worker)
-    wait_until("both workers have their two tables again", lambda: len(filter_tables()) == 4, 20)
+    wait_until("both workers have their two tables again", lambda: len(filter_tables()) == 4)
     only_clients_reach_it()
 
     ec2.revoke_security_group_ingress(**rule)
-    wait_until("the clients are shut out", lambda: all(is_dropped(client, address_of(database)) for client in clients), 20)
+    wait_until("the clients are shut out", lambda: all(is_dropped(client, address_of(database)) for client in clients))
 
 
 def guard_a_listener(lab):
@@ -88,7 +88,7 @@ def guard_a_listener(lab):
     (balancer,) = elbv2.create_load_balancer(Name="front", SecurityGroups=[group])["LoadBalancers"]
     elbv2.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="HTTP", Port=LISTENER, DefaultActions=[
         {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200"}}])
-    node = min(wait_until("the load balancer has a node", lambda: harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"]), 20))
+    node = min(wait_until("the load balancer has a node", lambda: harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"])))
     wait_reached(None, f"{node}:{LISTENER}")
     of_tasks = {**rule, "CidrIp": "10.64.0.0/10"}
     ec2.authorize_security_group_ingress(**of_tasks)
@@ -96,7 +96,7 @@ def guard_a_listener(lab):
         wait_reached(task, f"{node}:{LISTENER}")
     for each in (rule, of_tasks):
         ec2.revoke_security_group_ingress(**each)
-    wait_until("the listener is shut", lambda: is_dropped(None, f"{node}:{LISTENER}"), 20)
+    wait_until("the listener is shut", lambda: is_dropped(None, f"{node}:{LISTENER}"))
 
 
 def call_from_a_private_subnet(lab):
@@ -108,7 +108,7 @@ def call_from_a_private_subnet(lab):
     (balancer,) = elbv2.create_load_balancer(Name="inner", Scheme="internal", Subnets=[subnet])["LoadBalancers"]
     elbv2.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="HTTP", Port=LISTENER, DefaultActions=[
         {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200"}}])
-    (node,) = wait_until("the load balancer has a node", lambda: harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"]), 20)
+    (node,) = wait_until("the load balancer has a node", lambda: harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"]))
     (task,) = running(ecs, 1, serviceName="private")
     wait_reached(task, f"{node}:{LISTENER}")
 

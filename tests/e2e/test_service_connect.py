@@ -31,10 +31,10 @@ def running(ecs, service, count):
         arns = ecs.list_tasks(serviceName=service)["taskArns"]
         tasks = ecs.describe_tasks(tasks=arns)["tasks"] if arns else []
         return tasks if [task["lastStatus"] for task in tasks] == ["RUNNING"] * count else None
-    return wait_until(f"{service} runs {count} times", there, 30)
+    return wait_until(f"{service} runs {count} times", there)
 
 
-def ask(container, url, timeout=30):
+def ask(container, url, timeout=harness.HANG_S):
     """What the container hears from there, by its own files and network; or the error."""
     return subprocess.run(["nsenter", "-t", container["runtimeId"], "-m", "-n", "/bin/wget", "-qO-", url], env={"PATH": os.environ["PATH"]},
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout).stdout.strip()
@@ -102,7 +102,7 @@ def deploy_under_calls(lab, image, caller):
             register(ecs, image, "web", "two", port={"name": "web", "appProtocol": "http"}, networkMode="awsvpc")
             ecs.update_service(service="web", taskDefinition="web")
             wait_until("the old tasks have stopped",
-                       lambda: {task["lastStatus"] for task in ecs.describe_tasks(tasks=old)["tasks"]} == {"STOPPED"}, 30)
+                       lambda: {task["lastStatus"] for task in ecs.describe_tasks(tasks=old)["tasks"]} == {"STOPPED"})
         finally:
             done.set()
     heard = calling.result()
@@ -119,12 +119,12 @@ def look_at_records(lab, front, requests):
             Dimensions=[{"Name": name, "Value": value} for name, value in dimensions.items()],
             StartTime=now - datetime.timedelta(minutes=10), EndTime=now + datetime.timedelta(minutes=2))["Datapoints"]
         return sum(point["Sum"] for point in points)
-    wait_until("all requests are counted", lambda: counted() == requests, 30)
+    wait_until("all requests are counted", lambda: counted() == requests)
 
     stream = f"p/ecs-service-connect/{harness.Task(front).id}"
     wait_until("the proxy's log tells of its targets", lambda: any(
         event["logStreamName"] == stream and "is UP" in event["message"]
-        for event in lab.client(service="logs").filter_log_events(logGroupName="proxy")["events"]), 30)
+        for event in lab.client(service="logs").filter_log_events(logGroupName="proxy")["events"]))
 
 
 def lose_things(lab, front):
@@ -132,7 +132,7 @@ def lose_things(lab, front):
     (proxy,) = proxies(front)
     assert pathlib.Path(f"/proc/{proxy}").stat().st_uid != 0
     os.kill(proxy, signal.SIGKILL)
-    wait_until("the proxy has ended", lambda: proxy not in proxies(front), 10, every=0.01)
+    wait_until("the proxy has ended", lambda: proxy not in proxies(front), every=0.01)
     assert ask(caller, "http://web/") == "two"
 
     for name in [*lab.managers(), *lab.workers()]:

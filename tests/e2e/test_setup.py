@@ -22,9 +22,14 @@ APT_GET = f'#!/bin/sh\nexec ln -s "{harness.CAIS.resolve()}" /usr/local/bin/cais
 MIRROR = '[[registry]]\nprefix = "docker.io"\nlocation = "{}"\ninsecure = true\n'
 
 
+def clean_environment():
+    """The start of a command. What `cais setup` starts gets none of these variables, as a unit would not."""
+    return ["env", "-i", *(f"{name}={value}" for name, value in harness.passed_on().items() if not name.endswith(("LOST_MS", "TIMEOUT_MS")))]
+
+
 def shell(machine, command, check=True, **how):
-    return machine.run("env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/nonexistent", "sh", "-c", command,
-                       check=check, timeout=90, **how)
+    return machine.run(*clean_environment(), "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/nonexistent", "sh", "-c", command,
+                       check=check, timeout=harness.HANG_S, **how)
 
 
 def refusal(machine, command, **how):
@@ -138,8 +143,8 @@ def test_an_interrupted_setup_is_taken_back_and_a_killed_one_is_finished_by_the_
     command = f"cais setup worker --instance late --runtime process --token {token(site, 'worker')}"
 
     def end(name, how):
-        setup = d.daemon(name, "env", "-i", "PATH=/usr/local/bin:/usr/bin", *command.split(), "--join", "192.168.1.11:9", "--wait", "5m")
-        wait_until("it waits", lambda: "worker.unanswered" in setup.log(), 20)
+        setup = d.daemon(name, *clean_environment(), "PATH=/usr/local/bin:/usr/bin", *command.split(), "--join", "192.168.1.11:9", "--wait", "5m")
+        wait_until("it waits", lambda: "worker.unanswered" in setup.log())
         assert stat.S_IMODE(d.file("/etc/cais/worker-late.joining").stat().st_mode) == 0o600
         setup.kill(how)
     end("interrupted", signal.SIGINT)
@@ -182,14 +187,14 @@ def test_an_interrupted_setup_keeps_the_key_of_what_is_enciphered(site):
     before = file.read_text()
     d.file("/run/disk.key").write_text("a passphrase that is long enough\n")
     d.file("/run/disk.key").chmod(0o600)
-    setup = d.daemon("enciphering", "env", "-i", "PATH=/usr/local/bin:/usr/bin",
+    setup = d.daemon("enciphering", *clean_environment(), "PATH=/usr/local/bin:/usr/bin",
                      *"cais setup worker --disk-key /run/disk.key --ended-logs 200 --wait 5m".split())
-    wait_until("it is enciphered, and waits", lambda: "worker.apart" in setup.log(), 20)
+    wait_until("it is enciphered, and waits", lambda: "worker.apart" in setup.log())
     rounds = log.read_text().count("worker.apart")
     setup.kill(signal.SIGINT)
     assert file.read_text() == before + "disk-key = /run/disk.key\n"
     assert "needs the disk key from now on" in setup.log()
-    wait_until("it has started again", lambda: log.read_text().count("worker.apart") > rounds, 20)
+    wait_until("it has started again", lambda: log.read_text().count("worker.apart") > rounds)
 
 
 def test_a_further_worker_has_files_of_its_own_and_is_stopped_and_started(site):
@@ -201,7 +206,7 @@ def test_a_further_worker_has_files_of_its_own_and_is_stopped_and_started(site):
     shell(a, "cais setup stop worker --instance two")
     assert "worker-two.conf" not in shell(a, "pgrep -af 'cais worke[r]'").stdout
     assert "a-two is a member" in shell(a, "cais setup worker --instance two").stdout
-    wait_until("it is the same worker", lambda: connected(site) == ["a", "a-two", "b", "c"], 10)
+    wait_until("it is the same worker", lambda: connected(site) == ["a", "a-two", "b", "c"])
 
 
 def test_every_verb_takes_a_file_of_settings(site):
@@ -224,7 +229,7 @@ def test_the_cluster_goes_on_from_a_backup(site):
     assert "--force begins the cluster from this state" in refusal(a, "cais setup manager")
     join = re.search(r"cais setup manager --join .*", shell(a, "cais setup manager --force").stdout).group()
     assert "is a member" in shell(b, join).stdout
-    wait_until("a worker tells of its tasks again", lambda: "service:nginx" in shell(b, "cais top", check=False).stdout, 60)
+    wait_until("a worker tells of its tasks again", lambda: "service:nginx" in shell(b, "cais top", check=False).stdout)
 
     shell(c, "mv /var/lib/cais/manager.old /var/lib/cais/manager")
     said = refusal(c, f"{join} --wait 1s")
@@ -244,16 +249,16 @@ def test_the_cluster_goes_on_with_a_new_authority(site):
         shell(machine, "cais setup stop manager && mv /var/lib/cais/manager /var/lib/cais/manager.leaked")
     shell(a, "cais restore /run/now.backup /var/lib/cais/manager")
     assert "docs/recovery.md" in refusal(a, "cais setup manager --force --new-authority")
-    by_hand = a.daemon("by-hand", "env", "-i", "PATH=/usr/local/bin:/usr/bin",
+    by_hand = a.daemon("by-hand", *clean_environment(), "PATH=/usr/local/bin:/usr/bin",
                        *"cais manager --config /etc/cais/manager.conf --bootstrap --new-authority".split())
-    wait_until("its tokens are there", a.file("/var/lib/cais/manager/manager.token").exists, 20)
+    wait_until("its tokens are there", a.file("/var/lib/cais/manager/manager.token").exists)
     by_hand.kill(signal.SIGINT)
     join = re.search(r"cais setup manager --join .*", shell(a, "cais setup manager").stdout).group()
     assert "is a member" in shell(b, join).stdout
 
     shell(b, "cais setup stop worker && rm /var/lib/cais/worker/authority")
-    by_hand = b.daemon("worker-by-hand", "env", "-i", "PATH=/usr/local/bin:/usr/bin:/usr/sbin",
+    by_hand = b.daemon("worker-by-hand", *clean_environment(), "PATH=/usr/local/bin:/usr/bin:/usr/sbin",
                        *f"cais worker --config /etc/cais/worker.conf --token {token(site, 'worker')}".split())
-    wait_until("it is taken in", lambda: "worker.registered" in by_hand.log(), 30)
+    wait_until("it is taken in", lambda: "worker.registered" in by_hand.log())
     by_hand.kill(signal.SIGINT)
     assert "is a member" in shell(b, "cais setup worker").stdout

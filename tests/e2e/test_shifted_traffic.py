@@ -5,7 +5,7 @@ import http.client
 import pytest
 
 from balanced import PROGRAM
-from harness import wait_until
+from harness import HANG_S, wait_until
 from test_blue_green import call, go_on, newest, pause_at, traffic, wait_paused, wait_status
 from traffic import Traffic
 
@@ -37,7 +37,7 @@ class Shop:
             ListenerArn=listener, Priority=1, Actions=[{"Type": "forward", "TargetGroupArn": self.groups[0]}],
             Conditions=[{"Field": "http-header", "HttpHeaderConfig": {"HttpHeaderName": "X-Test", "Values": ["yes"]}}],
         )["Rules"][0]["RuleArn"]
-        wait_until("all nodes serve", lambda: self.versions() == {"1": 100}, 30)
+        wait_until("all nodes serve", lambda: self.versions() == {"1": 100})
 
     def deploy(self, version, *stages, **configuration):
         """Roll out tasks that answer with this version, with a pause at each of the stages."""
@@ -52,7 +52,7 @@ class Shop:
 
     def versions(self, count=100, **headers):
         """Which versions answer, by the number of answers."""
-        connection, found = http.client.HTTPConnection(*self.address, timeout=10), collections.Counter()
+        connection, found = http.client.HTTPConnection(*self.address, timeout=HANG_S), collections.Counter()
         for _ in range(count):
             connection.request("GET", "/", headers=headers)
             found[connection.getresponse().read().decode().split()[3]] += 1
@@ -61,7 +61,7 @@ class Shop:
 
     def only(self, version):
         """Nodes follow within a moment."""
-        wait_until(f"only version {version} answers", lambda: set(self.versions()) == {version}, 10)
+        wait_until(f"only version {version} answers", lambda: set(self.versions()) == {version})
 
     def weights(self):
         """Of the production rule, by target group."""
@@ -82,12 +82,12 @@ def test_a_canary_gets_its_share_and_then_everything(lab, shop):
                     canaryConfiguration={"canaryPercent": CANARY, "canaryBakeTimeInMinutes": 0})
         tested = wait_paused(lab, "PRE_PRODUCTION_TRAFFIC_SHIFT")
         assert shop.weights() == [100, 0] and set(shop.versions()) == {"1"}
-        wait_until("test traffic is the new version's", lambda: set(shop.versions(**{"X-Test": "yes"})) == {"2"}, 10)
+        wait_until("test traffic is the new version's", lambda: set(shop.versions(**{"X-Test": "yes"})) == {"2"})
         go_on(lab, tested)
         baking = wait_until("the canary's step", lambda: (
-            now := wait_paused(lab, "PRE_PRODUCTION_TRAFFIC_SHIFT")) and traffic(now)[0][0] == CANARY and now, 30)
+            now := wait_paused(lab, "PRE_PRODUCTION_TRAFFIC_SHIFT")) and traffic(now)[0][0] == CANARY and now)
         assert shop.weights() == [900, 100]
-        wait_until("the canary answers", lambda: "2" in shop.versions(), 10)
+        wait_until("the canary answers", lambda: "2" in shop.versions())
         assert abs(shop.versions(LOOKS)["2"] * 100 / LOOKS - CANARY) < 2.2
         go_on(lab, baking)
         wait_status(lab, "SUCCESSFUL")
@@ -120,7 +120,7 @@ def test_it_waits_while_somebody_else_has_changed_the_weights(lab, shop):
     paused = wait_paused(lab, "POST_SCALE_UP")
     forward(1, 1)
     go_on(lab, paused)
-    wait_until("the service says so", lambda: "somebody else has changed" in lab.service()["events"][0]["message"], 10)
+    wait_until("the service says so", lambda: "somebody else has changed" in lab.service()["events"][0]["message"])
     assert shop.weights() == [1, 1] and newest(lab)["lifecycleStage"] == "POST_SCALE_UP"
     forward(0, 1)
     wait_status(lab, "SUCCESSFUL")

@@ -72,16 +72,16 @@ def watch_it_come(lab, link, image):
     ecs.create_cluster()
     ecs.register_task_definition(family="one", networkMode="host", containerDefinitions=[
         {"name": "main", "image": image, "memory": 64, "command": ["sleep", "600"]}])
-    arns = [wait_until("a place", lambda: ecs.run_task(taskDefinition="one")["tasks"], 10)[0]["taskArn"] for _ in range(2)]
+    arns = [wait_until("a place", lambda: ecs.run_task(taskDefinition="one")["tasks"])[0]["taskArn"] for _ in range(2)]
 
     def reasons():
         tasks = ecs.describe_tasks(tasks=arns)["tasks"]
         return [(task["lastStatus"], task["containers"][0].get("reason")) for task in tasks]
 
     told = "Pulling image: 5 of 10 MB"  # One of them is busybox, which is there.
-    wait_until(told, lambda: reasons() == [("PENDING", told)] * 2, 40)
+    wait_until(told, lambda: reasons() == [("PENDING", told)] * 2)
     listed = lab.verb("images", "list", "--dir", lab.directory / "w1").stdout
     assert re.search(f"^{image}  {told}", listed, re.MULTILINE), listed
     assert f'reason="{told}"' in (lab.directory / "w1" / "log").read_text()
     link.released.set()
-    wait_until("they run", lambda: reasons() == [("RUNNING", None)] * 2, 40)
+    wait_until("they run", lambda: reasons() == [("RUNNING", None)] * 2)

@@ -34,21 +34,21 @@ class Slow:
     def run(self, script, **more):
         container = {"name": "main", "image": self.image, "memory": 64, "command": ["sh", "-c", script], **more}
         self.ecs.register_task_definition(family="one", containerDefinitions=[container], networkMode="host")
-        placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"], 10)
+        placed = wait_until("a place", lambda: self.ecs.run_task(taskDefinition="one")["tasks"])
         return placed[0]["taskArn"]
 
     def wait(self, arn, status):
         def there():
             task = harness.Task(self.ecs.describe_tasks(tasks=[arn])["tasks"][0])
             return task if task.status == status else None
-        return wait_until(status, there, 20)
+        return wait_until(status, there)
 
     def hang(self, verb):
         (self.directory / verb).touch()
 
     def hanging(self):
         """The pid of the runtime, once it hangs."""
-        return wait_until("it hangs", lambda: int((self.directory / "hangs").read_text() or 0), 20)
+        return wait_until("it hangs", lambda: int((self.directory / "hangs").read_text() or 0))
 
 
 @pytest.fixture
@@ -59,7 +59,7 @@ def slow(fresh_lab, tmp_path, monkeypatch):
     monkeypatch.setenv("CAIS_OCI_RUNTIME", str(runtime))
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")
     log = fresh_lab.directory / "w1" / "log"
-    wait_until("it was tried", lambda: "worker.runtime_works" in log.read_text(), 20)
+    wait_until("it was tried", lambda: "worker.runtime_works" in log.read_text())
     return Slow(fresh_lab, tmp_path)
 
 
@@ -68,20 +68,22 @@ def test_what_ends_before_its_runtime_is_not_lost(slow):
     task = slow.wait(slow.run("exit 3"), "STOPPED")
     assert task.raw["containers"][0]["exitCode"] == 3
     arn = slow.run("touch /tmp/up; exec sleep 600", healthCheck=checked, stopTimeout=2)
-    wait_until("it is healthy", lambda: slow.wait(arn, "RUNNING").raw["healthStatus"] == "HEALTHY", 20)
+    wait_until("it is healthy", lambda: slow.wait(arn, "RUNNING").raw["healthStatus"] == "HEALTHY")
 
 
 def test_a_check_that_hangs_holds_up_nothing(slow):
     slow.hang("exec")
     arn = slow.run("trap 'exit 5' TERM; while :; do echo; sleep 0.05; done",
-                   healthCheck={"command": ["CMD", "true"], "timeout": 60})
+                   healthCheck={"command": ["CMD", "true"], "timeout": 60, "retries": 1})
     runtime = slow.hanging()
     log = slow.lab.directory / "w1" / "tasks" / slow.wait(arn, "RUNNING").id / "main.stdout.log"
     written = log.stat().st_size
-    wait_until("its log goes on", lambda: log.stat().st_size > written, 20)
+    wait_until("its log goes on", lambda: log.stat().st_size > written)
     os.kill(runtime, 0)  # While that hangs still.
     slow.ecs.stop_task(task=arn)
-    assert slow.wait(arn, "STOPPED").raw["containers"][0]["exitCode"] == 5
+    container = slow.wait(arn, "STOPPED").raw["containers"][0]
+    assert container["exitCode"] == 5
+    assert container["healthStatus"] != "UNHEALTHY", "it has waited until the check timed out"
 
 
 def test_a_start_that_hangs_can_be_stopped(slow):
@@ -108,5 +110,5 @@ def test_a_runtime_that_starts_nothing_is_told(fresh_lab, tmp_path, monkeypatch)
         described = ecs.describe_container_instances(containerInstances=arns, include=["CONTAINER_INSTANCE_HEALTH"])
         return described["containerInstances"][0]["healthStatus"]["overallStatus"]
 
-    wait_until("it is impaired", lambda: health() == "IMPAIRED", 20)
+    wait_until("it is impaired", lambda: health() == "IMPAIRED")
     assert f"worker.impaired reason=\"{runtime} starts no containers here: no such luck\"" in (fresh_lab.directory / "w1" / "log").read_text()

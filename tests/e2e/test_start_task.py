@@ -16,12 +16,12 @@ def test_start_task(lab):
                      "--container-instances", chosen, unknown)
     assert answer["failures"] == [{"arn": unknown, "reason": "MISSING"}], json.dumps(answer)
     (task,) = answer["tasks"]
-    lab.aws("wait", "tasks-running", "--tasks", task["taskArn"])
+    lab.aws_wait("tasks-running", tasks=[task["taskArn"]])
 
     (running,) = lab.aws("describe-tasks", "--tasks", task["taskArn"])["tasks"]
     assert running["containerInstanceArn"] == chosen
     assert running["startedBy"] == "operator"
     assert running["memory"] == "200"
     lab.aws("stop-task", "--task", task["taskArn"])
-    wait_until("its room is free again", lambda: lab.aws(
-        "describe-container-instances", "--container-instances", chosen)["containerInstances"][0]["runningTasksCount"] == 0, 20)
+    wait_until("its room is free again", lambda: lab.client().describe_container_instances(
+        containerInstances=[chosen])["containerInstances"][0]["runningTasksCount"] == 0)

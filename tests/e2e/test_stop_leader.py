@@ -19,12 +19,12 @@ def test_stop_leader(lab):
         # An order of the new leader, which the old one does not know of.
         lab.client().update_service(service="web", desiredCount=9)
         nine = lab.wait_serving(9, zones=(3, 3, 3))
-        wait_until("the time is over", lambda: time.monotonic() > stopped + STOPPED_SECONDS, 2 * STOPPED_SECONDS)
+        wait_until("the time is over", lambda: time.monotonic() > stopped + STOPPED_SECONDS)
         lab.cais("cont", leader)
         writers.wait_for(40)
 
     assert writers.missing == []
-    roles = wait_until("all three agree on one leader", lambda: one_leader(lab), 10)
+    roles = wait_until("all three agree on one leader", lambda: one_leader(lab))
     assert roles[leader] == "follower"
     on_every_manager(lab, writers.acknowledged)
     after = lab.identities(lab.wait_serving(9, zones=(3, 3, 3)))

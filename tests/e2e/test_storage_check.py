@@ -6,6 +6,8 @@ import pytest
 
 from harness import wait_until
 
+pytestmark = pytest.mark.gate
+
 LAB = ("--workers", "1", "--runtime", "hollow")
 
 
@@ -37,7 +39,7 @@ def test_a_running_manager_is_whole(filled):
         report = json.loads(done.stdout)
         assert report["whole"] and report["problem"] is None
         # What was applied last is committed a little later.
-        wait_until("all of it is there", lambda: reported(filled, manager)["records"]["cluster"] >= 20, 10)
+        wait_until("all of it is there", lambda: reported(filled, manager)["records"]["cluster"] >= 20)
         report = reported(filled, manager)
         assert report["log_last"] >= report["applied_index"] >= 20
 
@@ -54,7 +56,7 @@ def test_its_log_can_be_read(filled):
 
 def test_a_damaged_entry_is_named(filled):
     filled.cais("kill", "m3")
-    wait_until("the lab knows", lambda: filled.managers()["m3"]["state"] == "dead", 10)
+    wait_until("the lab knows", lambda: filled.managers()["m3"]["state"] == "dead")
     path = data_of(filled, "m3")
     whole = path.read_bytes()
     # In the tables too: what is said first is the entry.

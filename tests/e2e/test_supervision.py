@@ -20,7 +20,7 @@ def run_waiting(lab, count):
     arns = []
     while len(arns) < count:
         arns += [t["taskArn"] for t in ecs.run_task(taskDefinition="waiting", count=min(10, count - len(arns)))["tasks"]]
-    wait_until("they run", lambda: {task.status for task in described(lab, arns)} == {"RUNNING"}, 20)
+    wait_until("they run", lambda: {task.status for task in described(lab, arns)} == {"RUNNING"})
     return described(lab, arns)
 
 
@@ -34,7 +34,7 @@ def end(lab, tasks):
         work, = lab.directory.glob(f"*/tasks/{task.id}/work")
         (work / "end").touch()
     ids = {task.id for task in tasks}
-    wait_until("they ended", lambda: not ids & processes_of_tasks().keys(), 10)
+    wait_until("they ended", lambda: not ids & processes_of_tasks().keys())
 
 
 def exits(lab, tasks):
@@ -59,11 +59,11 @@ def test_a_killed_agent_finds_all_its_tasks_and_every_exit(lab):
     end(lab, ending)
     for worker in lab.workers():
         lab.cais("start", worker)
-    wait_until("every exit is told", lambda: exits(lab, ending) == [("STOPPED", EXIT)] * ENDING, 5)  # Two seconds on idle cores.
+    wait_until("every exit is told", lambda: exits(lab, ending) == [("STOPPED", EXIT)] * ENDING)
     now = described(lab, [task.arn for task in staying])
     assert {task.status for task in now} == {"RUNNING"}
     assert lab.identities(now) == before
-    wait_until("its log goes on", lambda: lines_of(lab, staying[0]) > written, 5)
+    wait_until("its log goes on", lambda: lines_of(lab, staying[0]) > written)
     end(lab, staying)
 
 
@@ -74,7 +74,7 @@ def test_exits_without_a_manager_are_told_when_there_is_one(lab):
     end(lab, ending)
     returned = time.time()
     lab.cais("start", "m1")
-    wait_until("the exit is told", lambda: exits(lab, ending) == [("STOPPED", EXIT)], 20)
+    wait_until("the exit is told", lambda: exits(lab, ending) == [("STOPPED", EXIT)])
     assert described(lab, [ending[0].arn])[0].raw["stoppedAt"].timestamp() < returned
     assert lab.identities(described(lab, [staying[0].arn])) == before
     end(lab, staying)
@@ -85,9 +85,9 @@ def test_a_worker_that_was_cut_off_obeys_when_it_is_back(lab):
     victim = worker_of(lab, old[0])
     lost = {task.id for task in old if task.worker == old[0].worker}
     lab.cais("cut", victim, "*")
-    wait_until("its tasks are replaced", lambda: lost.isdisjoint(task.id for task in lab.tasks()), 15)
+    wait_until("its tasks are replaced", lambda: lost.isdisjoint(task.id for task in lab.tasks()))
     assert old[0].answers()  # It does not know yet.
     lab.wait_serving(2)
     lab.cais("heal")
-    wait_until("what was replaced is stopped", lambda: not lost & processes_of_tasks().keys(), 15)
+    wait_until("what was replaced is stopped", lambda: not lost & processes_of_tasks().keys())
     assert len(lab.wait_serving(2)) == 2

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 
 def systemctl(*words):
-    subprocess.run(["systemctl", *words], check=True, stdin=subprocess.DEVNULL, timeout=60 * harness.PATIENCE)
+    subprocess.run(["systemctl", *words], check=True, stdin=subprocess.DEVNULL, timeout=harness.HANG_S)
 
 
 def place(ecs, image="busybox"):
@@ -36,13 +36,13 @@ def place(ecs, image="busybox"):
     ecs.create_cluster()
     ecs.register_task_definition(family="one", cpu="256", memory="64", networkMode="host", containerDefinitions=[
         {"name": "main", "image": image, "command": ["/bin/sh", "-c", "exec sleep 600"]}])
-    (task,) = wait_until("a place", lambda: ecs.run_task(taskDefinition="one")["tasks"], 20)
+    (task,) = wait_until("a place", lambda: ecs.run_task(taskDefinition="one")["tasks"])
 
     def runs():
         (now,) = ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"]
         assert now["lastStatus"] != "STOPPED", now
         return now["lastStatus"] == "RUNNING"
-    wait_until("it runs", runs, 20)
+    wait_until("it runs", runs)
     return task["taskArn"].rsplit("/", 1)[1]
 
 
@@ -101,4 +101,4 @@ def test_tasks_run_on_while_their_worker_is_restarted(cluster, service, runtime,
     assert harness.processes_of_tasks()[task] == before
     for each in (task, other):
         ecs.stop_task(task=each)
-    wait_until("both have ended", lambda: not {task, other} & harness.processes_of_tasks().keys(), 20)
+    wait_until("both have ended", lambda: not {task, other} & harness.processes_of_tasks().keys())

@@ -33,7 +33,7 @@ def refusal(call, **request):
         return error.response["Error"]["Code"]
 
 def status(method, path, **headers):
-    connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=10)
+    connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=120)
     connection.request(method, path, "{}" if method == "POST" else None, headers)
     return connection.getresponse().status
 
@@ -65,7 +65,7 @@ def knock(ports):
     # Its network's gateway is its machine.
     gateway = next(fields[2] for fields in map(str.split, open("/proc/net/route")) if fields[1] == "00000000")
     machine = ".".join(str(part) for part in reversed(bytes.fromhex(gateway)))
-    socket.create_connection(("169.254.170.2", 80), 10).close()
+    socket.create_connection(("169.254.170.2", 80), 120).close()
     for host in (machine, "169.254.170.2"):
         for port in ports:
             try:
@@ -105,11 +105,11 @@ def run(lab, name):
     return task["taskArn"]
 
 
-def ends_well(lab, arn, bound=60):
+def ends_well(lab, arn):
     def stopped():
         (task,) = lab.client().describe_tasks(tasks=[arn])["tasks"]
         return task if task["lastStatus"] == "STOPPED" else None
-    task = wait_until("the program has ended", stopped, bound)
+    task = wait_until("the program has ended", stopped)
     said = lab.verb("logs", "--dir", lab.directory, arn)
     assert task["containers"][0].get("exitCode") == 0, f"{task}\n{said.stdout}{said.stderr}"
 
@@ -140,7 +140,7 @@ def test_a_task_is_known_from_its_first_moment(lab, tmp_path, name):
         "command": ["/bin/bash", "-c", f'set -- "{url}" "{tmp_path}/$CAIS_TASK_ID"; {QUICK_GET}']}])
     for _ in range(3):
         told = tmp_path / ecs.run_task(taskDefinition=name)["tasks"][0]["taskArn"].rpartition("/")[2]
-        assert wanted in wait_until("it was answered", told.read_text, 20)  # A read of the API would have the leader commit.
+        assert wanted in wait_until("it was answered", told.read_text)  # A read of the API would have the leader commit.
 
 
 # Of docs/operations.md, whose tables are the program's: how requests to each service are signed, and name their operation.
@@ -184,13 +184,13 @@ def test_a_task_goes_on_while_the_leader_is_killed(lab):
     ecs.create_cluster()
     register(lab, "lasting", make_role(lab, "lasting"), "go_on()")
     arn = run(lab, "lasting")
-    wait_until("its worker keeps credentials", lambda: "has credentials" in lab.verb("logs", "--dir", lab.directory, arn).stdout, 30)
+    wait_until("its worker keeps credentials", lambda: "has credentials" in lab.verb("logs", "--dir", lab.directory, arn).stdout)
     for _ in range(2):
         leader, others = lab.leader(), lab.followers()
         lab.cais("kill", leader)
         lab.leader(among=others)
         lab.cais("start", leader)
-        wait_until("the killed manager runs", lambda: lab.managers()[leader]["state"] == "running", 20)
+        wait_until("the killed manager runs", lambda: lab.managers()[leader]["state"] == "running")
     ecs.create_cluster(clusterName="enough")
     ends_well(lab, arn)
 

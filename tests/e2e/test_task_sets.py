@@ -23,10 +23,10 @@ def scale(lab, task_set, percent):
 
 def settle(lab, task_set, running):
     """As a deployer waits: until the set is steady, at the count it should have."""
-    def steady():
-        now, = task_sets(lab, task_set["taskSetArn"])
-        return now if now["stabilityStatus"] == "STEADY_STATE" else None
-    now = wait_until("a steady task set", steady, 60)
+    ecs, arn = lab.client(), task_set["taskSetArn"]
+    wait_until("a steady task set", lambda: ecs.describe_task_sets(
+        cluster="default", service="web", taskSets=[arn])["taskSets"][0]["stabilityStatus"] == "STEADY_STATE")
+    now, = task_sets(lab, arn)
     assert (now["computedDesiredCount"], now["runningCount"], now["pendingCount"]) == (running, running, 0)
     return now
 
@@ -64,11 +64,11 @@ def test_a_deployment_from_outside(lab, tmp_path):
     settle(lab, blue, 0)
     gone = lab.aws("delete-task-set", *OF_WEB, "--task-set", blue["id"])["taskSet"]
     assert gone["status"] == "DRAINING"
-    wait_until("one task set", lambda: [s["id"] for s in lab.service()["taskSets"]] == [green["id"]], 30)
+    wait_until("one task set", lambda: [s["id"] for s in lab.service()["taskSets"]] == [green["id"]])
     assert {task.definition for task in lab.wait_serving(4)} == {"web:2"}
 
     lab.aws("delete-service", "--service", "web", "--force")
-    lab.aws("wait", "services-inactive", "--services", "web")
+    lab.aws_wait("services-inactive", services=["web"])
 
 
 def test_what_is_refused(lab):

@@ -143,7 +143,7 @@ def test_the_sample_with_a_cluster_and_a_network_beside_it(lab, terraform, tmp_p
     repository.write_text(REPOSITORY % "MUTABLE")
     topic.write_text(TOPIC % ("", ""))
     said = terraform("apply", "-auto-approve", "-var=copies=4", "-var=greeting=again")
-    harness.wait_until("a fourth copy", lambda: lab.service()["runningCount"] == 4, 20)
+    harness.wait_until("a fourth copy", lambda: lab.service()["runningCount"] == 4)
     assert greetings(lab) == ["again"] * 4
     # The secret's version and the task definition are new; service, its bounds, cluster, repository, topic and subscription are others: all else was
     # found as it had been asked for.

@@ -2,7 +2,11 @@
 import json
 import threading
 
-from harness import SAMPLE, Lab, processes_naming, processes_of_tasks, wait_until
+import pytest
+
+from harness import HANG_S, SAMPLE, Lab, processes_naming, processes_of_tasks, wait_until
+
+pytestmark = pytest.mark.gate
 
 
 class Serving:
@@ -22,7 +26,7 @@ class Serving:
 
     def __exit__(self, *_):
         self.ended.set()
-        self.thread.join(30)
+        self.thread.join(HANG_S)
 
     def watch(self):
         ecs = self.lab.client()
@@ -66,36 +70,37 @@ def test_tour(fresh_lab: Lab, tmp_path):
     assert registered["taskDefinition"]["revision"] == 1
 
     lab.aws("create-service", "--service-name", "web", "--task-definition", "web", "--desired-count", 6)
-    lab.aws("wait", "services-stable", "--services", "web")
+    lab.aws_wait("services-stable", services=["web"])
     six = lab.wait_serving(6, zones=(2, 2, 2))
     assert len({task.worker for task in six}) == 6
 
     lab.aws("update-service", "--service", "web", "--desired-count", 9)
-    lab.aws("wait", "services-stable", "--services", "web")
+    lab.aws_wait("services-stable", services=["web"])
     nine = lab.wait_serving(9, zones=(3, 3, 3))
     assert {task.id for task in six} < {task.id for task in nine}
 
     second = definition_of_second_revision(tmp_path / "web-2.json")
     lab.aws("register-task-definition", "--cli-input-json", f"file://{second}")
     with Serving(lab, least=9) as serving:
-        wait_until("a first look", lambda: serving.looks > 0, 10)
+        wait_until("a first look", lambda: serving.looks > 0)
         update = lab.aws("update-service", "--service", "web", "--task-definition", "web:2")["service"]
         assert [d["status"] for d in update["deployments"]] == ["PRIMARY", "ACTIVE"]
-        wait_until("one deployment", lambda: len(lab.service()["deployments"]) == 1, 60)
+        wait_until("one deployment", lambda: len(lab.service()["deployments"]) == 1)
         rolled = lab.wait_serving(9, zones=(3, 3, 3))
-    assert serving.looks > 1 and serving.short == []
+        wait_until("a second look", lambda: serving.looks > 1)
+    assert serving.short == []
     assert {task.definition for task in rolled} == {"web:2"}
     every = rolled + lab.tasks(desired="STOPPED")
     assert never_fewer_running(every, 9, since=max(t.started for t in nine)) == 9
 
     lab.aws("update-service", "--service", "web", "--desired-count", 3)
-    lab.aws("wait", "services-stable", "--services", "web")
+    lab.aws_wait("services-stable", services=["web"])
     lab.wait_serving(3, zones=(1, 1, 1))
 
     lab.aws("delete-service", "--service", "web", "--force")
-    lab.aws("wait", "services-inactive", "--services", "web")
+    lab.aws_wait("services-inactive", services=["web"])
     known = {task.id for task in every}
-    assert wait_until("no task is left", lambda: known.isdisjoint(processes_of_tasks()), 20)
+    assert wait_until("no task is left", lambda: known.isdisjoint(processes_of_tasks()))
 
     lab.down()
     assert processes_naming(str(lab.directory)) == []
@@ -109,14 +114,14 @@ def test_waiters_of_single_tasks(lab):
     assert started["failures"] == [] and len(started["tasks"]) == 2
     arns = [task["taskArn"] for task in started["tasks"]]
 
-    lab.aws("wait", "tasks-running", "--tasks", *arns)
+    lab.aws_wait("tasks-running", tasks=arns)
     running = lab.aws("describe-tasks", "--tasks", *arns)["tasks"]
     assert [task["lastStatus"] for task in running] == ["RUNNING", "RUNNING"]
 
     for arn in arns:
         stopped = lab.aws("stop-task", "--task", arn, "--reason", "seen enough")["task"]
         assert (stopped["desiredStatus"], stopped["stopCode"]) == ("STOPPED", "UserInitiated")
-    lab.aws("wait", "tasks-stopped", "--tasks", *arns)
+    lab.aws_wait("tasks-stopped", tasks=arns)
     for task in lab.aws("describe-tasks", "--tasks", *arns)["tasks"]:
         assert task["lastStatus"] == "STOPPED" and task["stoppedReason"] == "seen enough"
     ids = {arn.rsplit("/", 1)[1] for arn in arns}

@@ -114,7 +114,7 @@ def test_each_verb_prints_json_and_nothing_else(pages, fresh_lab, tmp_path):
             done = harness.Lab.verb(*verb.split(), "--json", *place, *words)
             assert done.returncode == 0 or verb in ("logs", "managers promote", "managers demote", "managers remove"), f"{verb}: {done.stderr}"
             return done.returncode == 0 and done.stdout
-        printed = wait_until(f"cais {verb} prints a result", run, 30)
+        printed = wait_until(f"cais {verb} prints a result", run)
         results = [json.loads(text) for text in (printed.splitlines() if verb in LINES else [printed])]
         assert all(isinstance(result, dict) for result in results), f"{verb}: {printed}"
         if verb == "token rotate":

@@ -1,4 +1,6 @@
 """No task writes to a volume before the one that was there has ended, whatever makes the two follow each other."""
+import contextlib
+
 import pytest
 
 import container_images
@@ -7,9 +9,9 @@ from harness import wait_until
 
 LAB = ("--managers", "1", "--workers", "1", "--zones", "1")
 ALONE = {"minimumHealthyPercent": 0, "maximumPercent": 100}
-# As a database does: it has its directory for itself, and takes its time to stop.
+# As a database does: it has its directory for itself, and takes its time to stop: as long as there is a file `hold`, and more.
 KEEPER = """exec 9>lock; flock -n 9 || echo $CAIS_TASK_ID met another one >>complaints
-            trap 'sleep 1.5; echo $CAIS_TASK_ID >>ended; exit' TERM; echo $CAIS_TASK_ID >>began; while :; do sleep 0.05 9>&-; done"""
+            trap 'while [ -e hold ]; do sleep 0.05; done; sleep 1.5; echo $CAIS_TASK_ID >>ended; exit' TERM; echo $CAIS_TASK_ID >>began; while :; do sleep 0.05 9>&-; done"""
 
 
 class Service:
@@ -19,7 +21,8 @@ class Service:
         self.lab, self.ecs, self.directory = lab, lab.client(), directory
         self.ecs.create_cluster()
         self.ecs.register_task_definition(family="keeper", containerDefinitions=[{
-            "name": "keeper", "image": "keeper", "memory": 64, "workingDirectory": str(directory), "command": ["sh", "-c", KEEPER]}])
+            "name": "keeper", "image": "keeper", "memory": 64, "workingDirectory": str(directory), "command": ["sh", "-c", KEEPER],
+            "stopTimeout": 120}])
         self.ecs.create_service(serviceName="keeper", taskDefinition="keeper", desiredCount=1, deploymentConfiguration=ALONE)
         self.instance = self.ecs.list_container_instances()["containerInstanceArns"][0]
         self.task = self.next()
@@ -32,11 +35,18 @@ class Service:
         """Its task, once that is another one than before, and has its directory."""
         def runs():
             return next((task for task in self.tasks() if task.id in self.wrote("began") and task.id not in before), None)
-        self.task = wait_until("another task", runs, 30, every=0.05)
+        self.task = wait_until("another task", runs, every=0.05)
         return self.task
 
     def deploy(self):
         self.ecs.update_service(service="keeper", forceNewDeployment=True)
+
+    @contextlib.contextmanager
+    def held(self):
+        """Meanwhile its task does not end."""
+        (self.directory / "hold").touch()
+        yield
+        (self.directory / "hold").unlink()
 
     def drain(self, status):
         self.ecs.update_container_instances_state(containerInstances=[self.instance], status=status)
@@ -53,21 +63,22 @@ class Service:
 
 def cut(lab, service):
     lab.cais("stop", "w1")
-    wait_until("it is given up", lambda: service.task.id not in {task.id for task in service.tasks()}, 20)
+    wait_until("it is given up", lambda: service.task.id not in {task.id for task in service.tasks()})
     lab.cais("cont", "w1")
 
 
 def drain_and_take_back(_, service):
     service.drain("DRAINING")
-    wait_until("its task was told to stop", lambda: not service.tasks(), 10, every=0.02)
+    wait_until("its task was told to stop", lambda: not service.tasks(), every=0.02)
     service.drain("ACTIVE")
 
 
 def restart_the_agent_in_between(lab, service):
-    service.deploy()
-    wait_until("one waits", service.waits, 10, every=0.02)
-    lab.cais("kill", "w1")
-    lab.cais("start", "w1")
+    with service.held():
+        service.deploy()
+        wait_until("one waits", service.waits)
+        lab.cais("kill", "w1")
+        lab.cais("start", "w1")
 
 
 EVENTS = {
@@ -88,9 +99,9 @@ def test_a_task_begins_when_the_one_before_it_has_ended(lab, tmp_path):
         assert before.id in service.wrote("ended"), name
         assert not (tmp_path / "complaints").exists(), f"{name}: {(tmp_path / 'complaints').read_text()}"
     before = service.task
-    service.deploy()
-    assert wait_until("one waits", service.waits, 10, every=0.02) == (
-        f"Waiting for task {before.id} to end, which can write to the same volume")
+    with service.held():
+        service.deploy()
+        assert wait_until("one waits", service.waits) == f"Waiting for task {before.id} to end, which can write to the same volume"
     service.next(before.id)
     service.ecs.delete_service(service="keeper", force=True)
 
@@ -115,8 +126,8 @@ def test_a_volume_is_one_by_whatever_name_it_is_reached(fresh_lab, tmp_path):
         return [task for task in fresh_lab.tasks(service="keeper") if task.status == "RUNNING" and task.definition == definition]
     first = register(dockerVolumeConfiguration={"scope": "shared", "autoprovision": True})
     ecs.create_service(serviceName="keeper", taskDefinition=first, desiredCount=1, deploymentConfiguration=ALONE)
-    wait_until("the first runs", lambda: runs(first) and (volume / "lock").exists(), 30)
+    wait_until("the first runs", lambda: runs(first) and (volume / "lock").exists())
     second = register(host={"sourcePath": str(volume)})
     ecs.update_service(service="keeper", taskDefinition=second)
-    wait_until("the second runs", lambda: runs(second) and (volume / "lock").exists(), 30)
+    wait_until("the second runs", lambda: runs(second) and (volume / "lock").exists())
     assert not (volume / "complaints").exists()

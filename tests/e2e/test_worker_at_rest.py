@@ -13,7 +13,6 @@ import managers
 
 SECRET, VARIABLE, PASSWORD = "correct-horse-battery-staple", "variable-of-a-task-definition", "password-of-the-registry"
 TEXTS = (SECRET, VARIABLE, PASSWORD, "PRIVATE KEY")
-BOUND_S = 40
 WITHOUT = container_images.missing() or harness.no_containers()
 
 
@@ -34,23 +33,23 @@ class Cluster(managers.Managers):
         """Start the worker's agent, or start it again in an orderly way; its tasks run on."""
         if "w1" in self.workers:
             self.workers["w1"].send_signal(signal.SIGTERM)
-            self.workers.pop("w1").wait(BOUND_S)
+            self.workers.pop("w1").wait(harness.HANG_S)
         before = (self.path / "w1.log").read_text().count("worker.registered") if (self.path / "w1.log").exists() else 0
         self.worker("w1", "--token-file", self.path / "m1" / "worker.token", *self.flags, *flags)
-        harness.wait_until("it is registered", lambda: self.log("w1").count("worker.registered") > before, BOUND_S)
+        harness.wait_until("it is registered", lambda: self.log("w1").count("worker.registered") > before)
 
     def run(self, family, *before, **container):
         """Run a task of one container, and others that it waits for."""
         container = {"name": "main", "image": "any", "memory": 32, "command": ["sleep", "1000"],
                      "environment": [{"name": "A", "value": VARIABLE}], "secrets": [{"name": "DB", "valueFrom": "db"}], **container}
         self.ecs.register_task_definition(family=family, containerDefinitions=[*before, container])
-        task = harness.Task(harness.wait_until("there is room", lambda: self.ecs.run_task(taskDefinition=family)["tasks"], BOUND_S)[0])
+        task = harness.Task(harness.wait_until("there is room", lambda: self.ecs.run_task(taskDefinition=family)["tasks"])[0])
         if not before:
             self.wait_running(task)
         return task
 
     def wait_running(self, task):
-        harness.wait_until(f"{task} runs", lambda: self.described(task)["lastStatus"] == "RUNNING", BOUND_S)
+        harness.wait_until(f"{task} runs", lambda: self.described(task)["lastStatus"] == "RUNNING")
 
     def described(self, task):
         return self.ecs.describe_tasks(tasks=[task.arn])["tasks"][0]
@@ -73,14 +72,16 @@ class Cluster(managers.Managers):
         return {text for text in TEXTS if any(text.encode() in each for each in contents)}
 
     def stop_all(self):
-        for arn in self.ecs.list_tasks()["taskArns"]:
-            self.ecs.stop_task(task=arn)
-        harness.wait_until("all have ended", lambda: not self.ecs.list_tasks()["taskArns"], BOUND_S)
+        """ListTasks omits a task as soon as it is told to stop, which is before its worker has heard of that."""
+        tasks = [harness.Task(self.ecs.stop_task(task=arn)["task"]) for arn in self.ecs.list_tasks()["taskArns"]]
+        harness.wait_until("all have ended", lambda: all(self.described(task)["lastStatus"] == "STOPPED" for task in tasks))
 
     def end(self):
-        with contextlib.suppress(*harness.NOT_YET, AssertionError):
-            self.stop_all()
-        super().end()
+        try:
+            if "w1" in self.workers:
+                self.stop_all()
+        finally:
+            super().end()
         memory = self.path / "w1" / "memory"
         if memory.is_symlink():
             shutil.rmtree(memory.resolve(), ignore_errors=True)
@@ -90,7 +91,7 @@ class Cluster(managers.Managers):
     def enter(self, task, container, *words):
         """What a command beside this container prints."""
         return subprocess.run([harness.CAIS, "exec", "--dir", self.path / "m1", "-c", container, task.id, "--", *words], check=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=BOUND_S).stdout
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=harness.HANG_S).stdout
 
 
 @pytest.fixture
@@ -104,9 +105,9 @@ def keys(tmp_path):
 def refused(cluster, *flags):
     """What an agent says that does not start."""
     cluster.workers["w1"].send_signal(signal.SIGTERM)
-    cluster.workers.pop("w1").wait(BOUND_S)
+    cluster.workers.pop("w1").wait(harness.HANG_S)
     cluster.worker("w1", *cluster.flags, *flags)
-    assert cluster.workers.pop("w1").wait(BOUND_S) != 0
+    assert cluster.workers.pop("w1").wait(harness.HANG_S) != 0
     return cluster.log("w1").splitlines()[-1]
 
 
@@ -129,12 +130,12 @@ def go_through(cluster, task, keys, meanwhile=lambda: None):
     assert cluster.main_process(new) and not cluster.found()
     second.write_text("a passphrase that comes later\n")
     cluster.workers["w1"].send_signal(signal.SIGHUP)
-    harness.wait_until("its key is changed", lambda: "disk.key_changed" in cluster.log("w1"), BOUND_S)
+    harness.wait_until("its key is changed", lambda: "disk.key_changed" in cluster.log("w1"))
     cluster.agent("--disk-key-command", f"cat {second}")
     assert cluster.main_process(new) and not cluster.found()
 
     cluster.ecs.stop_task(task=new.arn)
-    harness.wait_until("it has ended", lambda: cluster.described(new)["lastStatus"] == "STOPPED", BOUND_S)
+    harness.wait_until("it has ended", lambda: cluster.described(new)["lastStatus"] == "STOPPED")
     assert not cluster.found()
     cluster.agent("--disk-key", second, "--decipher")
     cluster.agent()
@@ -145,7 +146,7 @@ def go_through(cluster, task, keys, meanwhile=lambda: None):
 
 def refused_again(cluster):
     cluster.worker("w1", *cluster.flags)
-    assert cluster.workers.pop("w1").wait(BOUND_S) != 0
+    assert cluster.workers.pop("w1").wait(harness.HANG_S) != 0
     return cluster.log("w1")
 
 
@@ -170,7 +171,7 @@ def test_containers_are_started_and_entered_later(tmp_path, keys):
         gate = {"name": "gate", "memory": 32, "essential": False, "command": ["sh", "-c", "until test -e /go; do sleep 0.1; done"]}
         late = cluster.run("late", {**gate, **login}, dependsOn=[{"containerName": "gate", "condition": "SUCCESS"}])
         harness.wait_until("the gate is closed", lambda: [each["lastStatus"] for each in cluster.described(late)["containers"]
-                                                          if each["name"] == "gate"] == ["RUNNING"], BOUND_S)
+                                                          if each["name"] == "gate"] == ["RUNNING"])
         assert PASSWORD in cluster.found()
 
         def meanwhile():

@@ -25,7 +25,7 @@ def place(cluster, image):
         {"name": "web", "image": image, "memory": 64, "command": ["sh", "-c", SERVE], "portMappings": [{"containerPort": 80}],
          "mountPoints": [{"sourceVolume": "kept", "containerPath": "/kept"}],
          "healthCheck": {"command": ["CMD-SHELL", "test -e /kept/up"], "interval": 5, "retries": 1}}])
-    wait_until("both workers are there", lambda: len(ecs.list_container_instances(status="ACTIVE")["containerInstanceArns"]) == 2, 20)
+    wait_until("both workers are there", lambda: len(ecs.list_container_instances(status="ACTIVE")["containerInstanceArns"]) == 2)
     instances = ecs.list_container_instances()["containerInstanceArns"]
     return [task["taskArn"] for task in ecs.start_task(taskDefinition="web", containerInstances=instances)["tasks"]]
 
@@ -42,7 +42,7 @@ def look_after(cluster, image, old, arns):
         def there():
             tasks = ecs.describe_tasks(tasks=arns)["tasks"]
             return tasks if [task[member] for task in tasks] == [value] * 2 else None
-        return [harness.Task(task) for task in wait_until(f"{member} is {value}", there, 40)]
+        return [harness.Task(task) for task in wait_until(f"{member} is {value}", there)]
 
     tasks = wait("healthStatus", "HEALTHY")
     before = harness.processes_of_tasks()
@@ -50,7 +50,7 @@ def look_after(cluster, image, old, arns):
         cluster.kill_worker(name)
         start(cluster, name, program)
     for task in tasks:
-        wait_until("it is reached", lambda task=task: cluster.verb("m1", "logs", task.id, check=False) == "here\n", 20)
+        wait_until("it is reached", lambda task=task: cluster.verb("m1", "logs", task.id, check=False) == "here\n")
         assert harness.fetch(task.address) == "here"
         done = harness.Lab.verb("exec", "--dir", cluster.path / "m1", task.id, "rm", "/kept/up")
         assert done.returncode == 0, done.stderr
@@ -59,7 +59,7 @@ def look_after(cluster, image, old, arns):
         assert before[task.id] <= harness.processes_of_tasks()[task.id]
         ecs.stop_task(task=task.arn)
     assert all("exitCode" in task.raw["containers"][0] for task in wait("lastStatus", "STOPPED"))
-    wait_until("nothing of them is left", lambda: not {task.id for task in tasks} & harness.processes_of_tasks().keys(), 20)
+    wait_until("nothing of them is left", lambda: not {task.id for task in tasks} & harness.processes_of_tasks().keys())
 
 
 @pytest.mark.parametrize("version", released.VERSIONS)

@@ -15,7 +15,6 @@ pytest.importorskip("google.protobuf", reason="python3-protobuf is missing")
 PROTO = harness.ROOT / "proto"
 LIMIT = 4 << 20  # LIMIT_RPC_BYTES
 OPTIONS = [("grpc.ssl_target_name_override", "cais-manager"), ("grpc.max_send_message_length", -1)]
-TIMEOUT_S = 10
 
 
 @pytest.fixture(scope="module")
@@ -23,7 +22,7 @@ def messages(tmp_path_factory):
     """proto/worker.proto, compiled for Python."""
     out = tmp_path_factory.mktemp("messages")
     subprocess.run(["protoc", f"-I{PROTO}", f"-I{PROTO}/aws", f"--python_out={out}", *sorted(p.name for p in PROTO.rglob("*.proto"))], check=True,
-                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=60)
+                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=harness.HANG_S)
     sys.path.insert(0, str(out))
     yield importlib.import_module("worker_pb2")
     sys.path.remove(str(out))
@@ -34,7 +33,7 @@ def cluster(tmp_path):
     made = managers.Managers(tmp_path)
     made.bootstrap()
     made.leader()
-    harness.wait_until("there is a token", made.token_file().exists, 10)
+    harness.wait_until("there is a token", made.token_file().exists)
     yield made
     made.end()
 
@@ -49,9 +48,9 @@ class Worker:
         self.session = 1
         self.authority = (cluster.path / "m1" / "identity" / "ca.pem").read_bytes()
         self.key = subprocess.run(["openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout"], check=True,
-                                  stdout=subprocess.PIPE, timeout=10).stdout
+                                  stdout=subprocess.PIPE, timeout=harness.HANG_S).stdout
         self.request = subprocess.run(["openssl", "req", "-new", "-key", "/dev/stdin", "-subj", "/CN=whatever"], check=True,
-                                      input=self.key, stdout=subprocess.PIPE, timeout=10).stdout
+                                      input=self.key, stdout=subprocess.PIPE, timeout=harness.HANG_S).stdout
         self.channel = None
         self.dial()
 
@@ -68,7 +67,7 @@ class Worker:
         request = getattr(messages, f"{method}Request")(**{"worker_id": self.id, **fields})
         ask = self.channel.unary_unary(f"/worker.Dispatcher/{method}", request_serializer=type(request).SerializeToString,
                                        response_deserializer=getattr(messages, f"{method}Response").FromString)
-        return ask(request, timeout=TIMEOUT_S)
+        return ask(request, timeout=harness.HANG_S)
 
     def refusal(self, method, /, **fields):
         with pytest.raises(grpc.RpcError) as refused:
@@ -128,7 +127,7 @@ def test_a_node_whose_configuration_was_lost_on_the_way_gets_it_again(cluster, w
             return worker.call("Balance", balancer, session=worker.session)
         except grpc.RpcError:  # The leader has not looked around yet.
             return None
-    first = harness.wait_until("an answer", answer, 5)
+    first = harness.wait_until("an answer", answer)
     answers = [first, answer(), answer()]
     assert [answer.HasField("configuration") for answer in answers] == [True] * 3
     same = worker.call("Balance", balancer, session=worker.session, version=answers[0].version)

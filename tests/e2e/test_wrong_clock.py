@@ -30,7 +30,7 @@ def status(cluster, name):
 
 
 def wait_status(cluster, name, wanted):
-    harness.wait_until(f"{name} is {wanted}", lambda: status(cluster, name) == wanted, 30)
+    harness.wait_until(f"{name} is {wanted}", lambda: status(cluster, name) == wanted)
 
 
 def test_it_is_impaired_until_its_clock_is_right(cluster):
@@ -49,4 +49,4 @@ def test_it_is_impaired_until_its_clock_is_right(cluster):
 @pytest.mark.parametrize("ahead_s, why", ((-7200, "is not yet valid"), (200 * 86400, "has expired")))
 def test_certificates_that_do_not_hold_for_it_are_told(cluster, ahead_s, why):
     start(cluster, "w9", ahead_s)
-    harness.wait_until("it says so", lambda: f"certificate {why}; is this machine's clock right?" in cluster.log("w9"), 20)
+    harness.wait_until("it says so", lambda: f"certificate {why}; is this machine's clock right?" in cluster.log("w9"))

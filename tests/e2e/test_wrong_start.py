@@ -1,4 +1,6 @@
 """Managers and workers that are started wrong are told what was wrong, and what to do."""
+import json
+
 import pytest
 
 import harness
@@ -10,14 +12,14 @@ def cluster(tmp_path_factory):
     made = managers.Managers(tmp_path_factory.mktemp("wrong"))
     made.bootstrap()
     made.leader()
-    harness.wait_until("there is a token to join by", made.token_file().exists, 10)
+    harness.wait_until("there is a token to join by", made.token_file().exists)
     yield made
     made.end()
 
 
 def says(cluster, name, *words):
     """Run it until it has logged all these words."""
-    harness.wait_until(f"{name} says {words}", lambda: all(word in cluster.log(name) for word in words), 15)
+    harness.wait_until(f"{name} says {words}", lambda: all(word in cluster.log(name) for word in words))
 
 
 def test_a_directory_has_one_master(cluster):
@@ -85,13 +87,13 @@ def test_an_address_of_another_machine(cluster):
 
 
 def test_an_unknown_cluster_is_nothing_for_the_log(cluster):
-    def adds_nothing(name):
-        index = cluster.status("m1")["applied_index"]
-        cluster.worker(name, "--token-file", cluster.path / "m1" / "worker.token", "--cluster", "nosuch")
-        says(cluster, name, "there is no cluster", "nosuch", "--cluster")
-        cluster.kill_worker(name)
-        return cluster.status("m1")["applied_index"] == index
-    assert any(adds_nothing(name) for name in ("w14", "w18", "w19"))  # Meanwhile another one may be found lost.
+    harness.wait_until("earlier workers were found lost, which is an entry", lambda: not any(
+        worker.get("connected") for worker in json.loads(cluster.verb("m1", "workers", "list", "--json"))["workers"]))
+    index = cluster.status("m1")["applied_index"]
+    cluster.worker("w14", "--token-file", cluster.path / "m1" / "worker.token", "--cluster", "nosuch")
+    says(cluster, "w14", "there is no cluster", "nosuch", "--cluster")
+    cluster.kill_worker("w14")
+    assert cluster.status("m1")["applied_index"] == index
 
 
 def test_a_worker_at_the_address_of_another_one(cluster):
@@ -118,7 +120,7 @@ def test_verbs_find_a_manager_below_a_directory_and_one_that_listens_elsewhere(c
 def test_a_follower_that_serves_is_called_ready(cluster):
     cluster.join("m17", "b")
     harness.wait_until("it follows", lambda: cluster.quiet("m17").get("leader_name") == "m1"
-                       and cluster.quiet("m17").get("member") != "none", 15)
+                       and cluster.quiet("m17").get("member") != "none")
     status = harness.Lab.verb("status", "--endpoint", f"http://{cluster.api('m17')}")
     assert cluster.status("m17")["serves"] and cluster.status("m1")["serves"]
     assert " follower " in status.stdout and " yes " in status.stdout, status.stdout

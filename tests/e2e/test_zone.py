@@ -2,7 +2,7 @@
 import json
 import subprocess
 
-from harness import CAIS, ZONES, processes_of_tasks, wait_until
+from harness import CAIS, HANG_S, ZONES, processes_of_tasks, wait_until
 from test_tour import Serving, never_fewer_running
 
 LAB = ("--workers", "6")
@@ -30,11 +30,11 @@ def test_a_zone_is_evacuated_while_the_leader_dies_and_nobody_notices(lab):
         evacuating = subprocess.Popen(
             [str(w) for w in (CAIS, "zone", "evacuate", ZONES[0], "--dir", lab.directory / asked)],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        wait_until("it has begun", lambda: zones(lab)[ZONES[0]]["status"] == "EVACUATING", 10, every=0.02)
+        wait_until("it has begun", lambda: zones(lab)[ZONES[0]]["status"] == "EVACUATING", every=0.02)
         lab.cais("kill", leader)
         assert evacuating.poll() is None
         allow(109)  # 13 tasks at most.
-        out, err = evacuating.communicate(timeout=60)
+        out, err = evacuating.communicate(timeout=HANG_S)
         assert evacuating.returncode == 0, out + err
         assert out.endswith(f"{ZONES[0]} is evacuated\n")
         lab.wait_serving(12, zones=(0, 6, 6))
@@ -50,7 +50,7 @@ def test_a_closed_zone_stays_closed_until_it_returns(lab):
     lab.wait_serving(18, zones=(0, 9, 9))
     with Serving(lab, 18) as watched:
         assert operate(lab, "zone", "return", ZONES[0]) == f"{ZONES[0]} is open\n"
-        lab.wait_serving(18, zones=(6, 6, 6), bound=60)
+        lab.wait_serving(18, zones=(6, 6, 6))
     assert watched.looks > 0 and watched.short == []
 
 
@@ -61,6 +61,6 @@ def test_a_fenced_zone_is_empty_at_once(lab):
     assert not {task.id for task in there} & set(processes_of_tasks())
     reasons = {task["stoppedReason"] for task in lab.client().describe_tasks(tasks=[t.arn for t in there])["tasks"]}
     assert reasons == {"The Availability Zone was fenced."}
-    wait_until("all of it runs elsewhere", lambda: sum(lab.zones()) == 18 and lab.zones()[1] == 0, 30)
+    wait_until("all of it runs elsewhere", lambda: sum(lab.zones()) == 18 and lab.zones()[1] == 0)
     assert "there is no worker in a zone" in operate(lab, "zone", "fence", "us-east-1x", fails=True)
     operate(lab, "zone", "return", ZONES[1])

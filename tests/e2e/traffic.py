@@ -6,9 +6,8 @@ import os
 import threading
 import time
 
-from harness import wait_until
+from harness import HANG_S, wait_until
 
-TIMEOUT_S = 20
 WEBSOCKET = ("GET /socket HTTP/1.1\r\nHost: web\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
              "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n").encode()
 Failure = collections.namedtuple("Failure", "begun kind what")  # When the request began, as Traffic.now() tells.
@@ -39,12 +38,12 @@ class Traffic:
 
     def __exit__(self, *_):
         self.ended.set()
-        self.thread.join(TIMEOUT_S * 2)
+        self.thread.join(2 * HANG_S)
         assert not self.thread.is_alive(), "a request hangs"
 
-    def wait_for(self, more, bound=60):
+    def wait_for(self, more):
         least = self.answered + more
-        wait_until(f"{more} more are answered", lambda: self.answered >= least, bound)
+        wait_until(f"{more} more are answered", lambda: self.answered >= least)
 
     async def run(self):
         await asyncio.gather(*(work() for work in self.workers))
@@ -89,7 +88,7 @@ class Traffic:
     async def once(self, kind):
         writer, begun = None, self.now()
         try:
-            async with asyncio.timeout(TIMEOUT_S):
+            async with asyncio.timeout(HANG_S):
                 reader, writer = await self.connect()
                 await self.ask(reader, writer, kind, True)
         except (OSError, EOFError, asyncio.TimeoutError, asyncio.LimitOverrunError) as error:
@@ -125,7 +124,7 @@ class Traffic:
                     if reader.at_eof():
                         break
                     begun = self.now()
-                    async with asyncio.timeout(TIMEOUT_S):
+                    async with asyncio.timeout(HANG_S):
                         goes_on = await self.ask(reader, writer, "get" if asked % 2 else "post", False)
                     asked += 1
             except (OSError, EOFError, asyncio.TimeoutError) as error:
@@ -141,7 +140,7 @@ class Traffic:
             try:
                 reader, writer = await self.connect()
                 writer.write(WEBSOCKET)
-                async with asyncio.timeout(TIMEOUT_S):
+                async with asyncio.timeout(HANG_S):
                     status, _, _ = await self.read_answer(reader)
                 if status != 101:
                     self.fail(begun, "socket", str(status))

@@ -24,13 +24,13 @@ class Writer:
 
     def __exit__(self, *_):
         self.ended.set()
-        self.thread.join(30)
+        self.thread.join(harness.HANG_S)
         assert not self.thread.is_alive()
 
     def work(self):
         while not self.ended.is_set():
             name = f"write-{len(self.done)}"
-            harness.wait_until(f"{name} is acknowledged", lambda name=name: self.write(name), 10, every=0.02)
+            harness.wait_until(f"{name} is acknowledged", lambda name=name: self.write(name), every=0.02)
             self.done.append(name)
 
     def write(self, name):
@@ -39,7 +39,7 @@ class Writer:
 
     def wait_for(self, more):
         goal = len(self.done) + more
-        harness.wait_until(f"{more} more writes", lambda: len(self.done) >= goal, 20, every=0.02)
+        harness.wait_until(f"{more} more writes", lambda: len(self.done) >= goal, every=0.02)
 
 
 def listed(cluster, at="m1"):
@@ -50,7 +50,7 @@ def stop(cluster, name):
     """In good order: what it has applied is on its disk."""
     child = cluster.children.pop(name)
     child.send_signal(signal.SIGTERM)
-    assert child.wait(managers.END_S) == 0
+    assert child.wait(harness.HANG_S) == 0
 
 
 def replace(cluster, name, program, *more):
@@ -60,11 +60,11 @@ def replace(cluster, name, program, *more):
         cluster.verb(name, "managers", "transfer", others[0])
     stop(cluster, name)
     cluster.programs[name] = program
-    cluster.start(name, "--manager-lost-ms", 2000, *more)
-    harness.wait_until(f"{name} follows again", lambda: cluster.quiet(name).get("leader"), 20)
-    harness.wait_until("the leader hears it", lambda: all("release" in m for m in listed(cluster, others[0])["managers"]), 20)
+    cluster.start(name, "--manager-lost-ms", managers.LOST_MS, *more)
+    harness.wait_until(f"{name} follows again", lambda: cluster.quiet(name).get("leader"))
+    harness.wait_until("the leader hears it", lambda: all("release" in m for m in listed(cluster, others[0])["managers"]))
 
 
 def has_every_write(cluster, name, writer):
     """It has them itself."""
-    harness.wait_until(f"{name} has every write", lambda: not harness.absent_clusters(cluster.client(name, stale=True), writer.done), 10)
+    harness.wait_until(f"{name} has every write", lambda: not harness.absent_clusters(cluster.client(name, stale=True), writer.done))
