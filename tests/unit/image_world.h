@@ -15,6 +15,7 @@
 #include "server/worker/images/image_view.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
+#include "tests/unit/cases.h"
 #include "tests/unit/layout.h"
 
 #define TASK      "00000000000000000000000000000001"

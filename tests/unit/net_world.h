@@ -31,6 +31,7 @@
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/release.h"
 #include "server/worker/runtime/task_dir.h"
+#include "tests/unit/cases.h"
 #include "tests/unit/own_run.h"
 
 #define BRIDGE ECS__NETWORK_MODE__VALUE__bridge

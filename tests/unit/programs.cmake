@@ -65,11 +65,11 @@ function(program_of file out)
     message(FATAL_ERROR "${file}: no program of tests/unit/programs.cmake has all of ${needs}")
 endfunction()
 
+set(unit_options ${CHECK_CFLAGS_OTHER}) # The precompiled header needs Check's -pthread too.
 if(CAIS_SANITIZE)
-    precompiled(unit_precompiled -O0) # Compiling tests takes longer than running them.
-else()
-    add_library(unit_precompiled ALIAS schema_precompiled)
+    list(APPEND unit_options -O0) # Compiling tests takes longer than running them.
 endif()
+precompiled(unit_precompiled ${unit_options})
 add_library(unit_main OBJECT unit/main.c)
 target_link_libraries(unit_main PRIVATE house)
 add_custom_target(threads)

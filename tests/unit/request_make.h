@@ -328,7 +328,7 @@ static inline const ProtobufCFieldDescriptor *pick_member(struct maker *maker,
 static inline void change(struct maker *maker, json_t *message,
                           const ProtobufCMessageDescriptor *type, int depth)
 {
-    const ProtobufCFieldDescriptor *field;
+    const ProtobufCFieldDescriptor *field = NULL;
     json_t *now = NULL;
     uint64_t way = rng_below(&maker->rng, 16);
 

@@ -301,7 +301,7 @@ static const struct {
      "triggerConfigurations is not supported by Cais"},
 };
 
-TEST(a_wrong_group_is_refused, .rows = COUNT(wrong_groups))
+TEST(a_wrong_group_is_refused, .rows = ROWS(wrong_groups))
 {
     do_ok("CreateService", "{\"serviceName\":\"plain\",\"taskDefinition\":\"web\","
                            "\"desiredCount\":0}");
@@ -467,7 +467,7 @@ static const struct {
      "Mine"},
 };
 
-TEST(a_wrong_deployment_is_refused, .rows = COUNT(wrong_deployments))
+TEST(a_wrong_deployment_is_refused, .rows = ROWS(wrong_deployments))
 {
     make_deployment_group("");
     ck_assert_code_refuses("CreateDeployment", wrong_deployments[_i].code,
@@ -516,7 +516,7 @@ static const struct {
      "Unable to update network parameters"},
 };
 
-TEST(only_code_deploy_rolls_out, .rows = COUNT(updates))
+TEST(only_code_deploy_rolls_out, .rows = ROWS(updates))
 {
     scope(text_free) char *body = mem_format("{\"service\":\"web\",%s}", updates[_i].more);
 
@@ -524,7 +524,5 @@ TEST(only_code_deploy_rolls_out, .rows = COUNT(updates))
     do_ok("UpdateService", "{\"service\":\"web\",\"desiredCount\":2,"
                            "\"healthCheckGracePeriodSeconds\":5}");
 }
-
-#define COUNT(table) (int)(sizeof(table) / sizeof *(table))
 
 SUITE(.set_up = furnish, .tear_down = clear_away);

@@ -79,7 +79,7 @@ static const struct {
     {"the other", TASKS(.a.kind = RULE_BALANCERS, .one_way = true), &db_c, &balancer_b, false},
 };
 
-TEST(a_rule_holds_for_whom_it_names_also_in_another_process, .rows = COUNT(rules))
+TEST(a_rule_holds_for_whom_it_names_also_in_another_process, .rows = ROWS(rules))
 {
     scope(buffer_fini) struct buffer packed = {0};
     struct conditions *there;
@@ -146,7 +146,7 @@ static const struct {
     {"latencies us-east for 1s", SCENARIO_FAULT, true},
 };
 
-TEST(a_scenario_gets_a_relay_if_it_touches_tasks, .rows = COUNT(statements))
+TEST(a_scenario_gets_a_relay_if_it_touches_tasks, .rows = ROWS(statements))
 {
     scope(scenario_free) struct scenario *scenario = NULL;
 
@@ -185,7 +185,7 @@ static const char *const mistakes[][2] = {
     {"latencies", "expected a preset"},
 };
 
-TEST(a_mistake_is_named, .rows = COUNT(mistakes))
+TEST(a_mistake_is_named, .rows = ROWS(mistakes))
 {
     struct scenario *scenario = NULL;
     scope(text_free) char *problem =
@@ -225,7 +225,5 @@ TEST(the_last_listener_counts_and_balancers_share)
     ck_assert_ptr_null(port_book_find(book, at(1), 0));
     port_book_free(book);
 }
-
-#define COUNT(table) (int)(sizeof(table) / sizeof *(table))
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

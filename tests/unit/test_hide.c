@@ -58,12 +58,14 @@ static void look_at(const ProtobufCMessageDescriptor *type, const char *operatio
     }
 }
 
-TEST(no_operation_has_a_member_that_gives_a_secret_away, .rows = (int)operation_count())
+TEST(no_operation_has_a_member_that_gives_a_secret_away)
 {
-    const struct operation *operation = operation_at((size_t)_i);
+    for (size_t i = 0; i < operation_count(); i++) {
+        const struct operation *operation = operation_at(i);
 
-    look_at(operation->request, operation->name, 0);
-    look_at(operation->response, operation->name, 0);
+        look_at(operation->request, operation->name, 0);
+        look_at(operation->response, operation->name, 0);
+    }
 }
 
 static const char definition[] =

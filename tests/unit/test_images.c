@@ -8,6 +8,7 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/limits/consensus.h"
+#include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
 enum {

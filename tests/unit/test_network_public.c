@@ -85,7 +85,7 @@ static const struct {
     {"198.51.100.7", OUTSIDE "ip route add 198.51.100.0/24 dev eth0"},
 };
 
-TEST(an_address_of_the_pool_is_the_task_s_in_both_directions, .rows = COUNT(pools))
+TEST(an_address_of_the_pool_is_the_task_s_in_both_directions, .rows = ROWS(pools))
 {
     const char *address = pools[_i].address;
     scope(text_free) char *ping = mem_format(OUTSIDE "busybox ping -c 1 -W 20 %s", address);
@@ -209,7 +209,7 @@ static const char *const half_done[] = {
     "ip link delete uplink",
 };
 
-TEST(an_address_goes_with_its_task_from_any_state, .rows = COUNT(half_done))
+TEST(an_address_goes_with_its_task_from_any_state, .rows = ROWS(half_done))
 {
     open_with(POOLED, NULL);
     let_go(public_up(1));
@@ -237,7 +237,7 @@ static const struct {
     {"224.0.0.1", "cannot"},
 };
 
-TEST(a_pool_is_checked, .rows = COUNT(pool_texts))
+TEST(a_pool_is_checked, .rows = ROWS(pool_texts))
 {
     scope(text_free) char *problem = public_pool_problem(pool_texts[_i].pool, WORKER);
 
@@ -413,7 +413,5 @@ TEST(a_subnet_without_a_way_to_the_internet_gives_no_address)
     ck_assert(public_is_due(one, &enabled));
     let_go(task);
 }
-
-#define COUNT(rows) (sizeof(rows) / sizeof *(rows))
 
 SUITE(.set_up = set_up, .tear_down = tear_down, .skip = networks_missing);

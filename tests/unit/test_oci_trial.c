@@ -71,6 +71,13 @@ TEST(a_program_of_nothing_ends_with_nothing)
     ck_assert_int_eq(status, 0);
 }
 
+static bool are_containers_possible(void)
+{
+    const char *installed[OCI_PROGRAMS];
+
+    return geteuid() == 0 && oci_find(installed) > 0;
+}
+
 TEST(a_runtime_that_works_is_found_to_do_so, .only_if = are_containers_possible)
 {
     const char *installed[OCI_PROGRAMS];
@@ -158,13 +165,6 @@ TEST(the_second_is_taken_if_the_first_fails, .only_if = are_containers_possible)
     ck_assert_ptr_nonnull(strstr(problem, "/runtime failed without a word"));
     ck_assert_uint_eq(oci_trial_first(world, (const char *[]){installed[0], oci}, 2, -1, &none), 0);
     ck_assert_ptr_null(none);
-}
-
-static bool are_containers_possible(void)
-{
-    const char *installed[OCI_PROGRAMS];
-
-    return geteuid() == 0 && oci_find(installed) > 0;
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
