@@ -10,8 +10,8 @@ if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
     target_compile_options(house INTERFACE -Wno-string-conversion) # must(!"what cannot be") says it in words.
 endif()
 
-# File names in messages and debug information are relative to the source root, so objects do not depend on where the
-# checkout is. ccache passes the sources to the compiler relative to the build directory, hence the second prefix.
+# File names in messages and debug information are relative to the source root, whichever checkout filled the cache.
+# ccache may pass the sources to the compiler relative to the build directory, hence the second prefix.
 file(RELATIVE_PATH source_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/x)
 string(REGEX REPLACE "x$" "" source_from_build ${source_from_build})
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=${source_from_build}=
