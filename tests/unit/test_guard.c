@@ -90,10 +90,10 @@ static const struct {
     bool thread_only; /* The core's thread does not outlive it. */
 } mistakes[] = {
     {"must", fail_must, "must(zero != 0) does not hold at ", false},
-    {"null", follow_null, "SIGSEGV at test_guard+0x", false},
+    {"null", follow_null, "SIGSEGV at unit_only_guard+0x", false},
     {"text", measure_null, "SIGSEGV at ", false},
-    {"recursion", recur, "SIGSEGV at test_guard+0x", false},
-    {"division", divide, "SIGFPE at test_guard+0x", false},
+    {"recursion", recur, "SIGSEGV at unit_only_guard+0x", false},
+    {"division", divide, "SIGFPE at unit_only_guard+0x", false},
     {"abort", abort, "SIGABRT at ", true},
     {"damage", damage, NULL, true}, /* Nobody outlives it. */
 };
