@@ -65,6 +65,15 @@ def banned_calls(path, text):
         yield line_of(code, found.start()), f"{name}() is not used here: take {instead}"
 
 
+def bare_reads(path, text):
+    """A manager's readers say whether they wait. Snapshots are read from environments that the core does not write."""
+    if not path.startswith("server/manager/") or re.search(r"/(core/visibility|raft/snapshot_\w+)\.[ch]$", path):
+        return
+    code = without_comments(text)
+    for found in re.finditer(r"\benv_read\s*\(", code):
+        yield line_of(code, found.start()), "use read_stale() or read_latest() of server/manager/core/visibility.h"
+
+
 def header_shape(path, text):
     if not path.endswith(".h"):
         return
@@ -258,7 +267,7 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-C_RULES = (banned_calls, header_shape, c_tabs, is_built)
+C_RULES = (banned_calls, bare_reads, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose)
 
 
