@@ -178,7 +178,7 @@ static void answer(struct ask_protect *protect, struct grpc_call *call,
         r = table_cluster(txn, task->cluster_seq, &cluster);
     if (r < 0)
         grpc_fail(call, GRPC_UNAVAILABLE, "this manager cannot look up the task now");
-    else if (r == TABLE_ABSENT)
+    else if (r > 0)
         reply_failure(call, "MISSING");
     else if (task->service_seq == 0)
         reply_failure(call, "TASK_NOT_VALID");
