@@ -35,5 +35,5 @@ struct trace_event {
     uint64_t offset;
 };
 
-/* What the program calls to leave a mark; absent unless record.c is loaded. */
-void trace_mark(const void *data, uint32_t len) __attribute__((weak));
+/* Leave a mark. Programs find this with dlsym(), since it is absent unless record.c is loaded. */
+void trace_mark(const void *data, uint32_t len);

@@ -4,6 +4,7 @@
  * for a commit; now and then an image is received meanwhile, and adopted. Says by marks what each
  * turn will have done and when it is durable; record.c, when loaded, notes all of it.
  */
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,13 +56,14 @@ static bool one_in(struct work *work, unsigned n)
 
 static int say(struct work *work, enum story_word word, const struct story_state *state)
 {
+    __typeof__(&trace_mark) record_mark = dlsym(RTLD_DEFAULT, "trace_mark");
     struct story_mark mark = {.word = word, .turn = work->turn, .state = *state};
 
     printf("%s %u %016llx\n", word == STORY_INTENDS ? "intends" : "acknowledged", work->turn,
            (unsigned long long)state->digest);
     fflush(stdout);
-    if (trace_mark)
-        trace_mark(&mark, sizeof mark);
+    if (record_mark)
+        record_mark(&mark, sizeof mark);
     return 0;
 }
 
