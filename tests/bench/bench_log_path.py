@@ -66,4 +66,5 @@ def faults(_rounds: int | None = None, lines_per_s: int = FAULTS_LINES_PER_S) ->
     common.need(harness.AWS)
     common.detect_loss_of(common.LEADER, common.WORKER)
     with common.running_lab("log-faults", "--workers", "5") as lab:
-        return {"logs_outlived_lines": log_load.outlive_faults(lab, common.size(20, 1), lines_per_s, between_ms=common.size(5000, 0))}
+        return {"logs_outlived_lines": log_load.outlive_faults(lab, common.size(20, 1), lines_per_s, between_ms=common.size(5000, 0),
+                                                               is_timed=not common.SMALLEST)}

@@ -22,7 +22,7 @@ UBSAN_OPTIONS = "print_summary=1:print_stacktrace=1"
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "gate: shows the main job, and runs in the fast gate on a sanitized build")
+    config.addinivalue_line("markers", "gate: shows the main job, and runs in the gate on a sanitized build")
     if not harness.CAIS.is_file():
         pytest.exit(f"there is no {harness.CAIS}: build it first, or set CAIS", returncode=3)
 

@@ -7,6 +7,8 @@ import pytest
 import harness
 import released
 
+pytestmark = pytest.mark.gate
+
 
 @pytest.fixture(params=released.RELEASES, ids=lambda path: path.name)
 def release(request):

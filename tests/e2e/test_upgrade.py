@@ -49,7 +49,7 @@ def serve(cluster):
         arns = cluster.client(at).list_tasks(serviceName="web")["taskArns"]
         tasks = cluster.client(at).describe_tasks(tasks=arns)["tasks"] if arns else []
         return {task["taskArn"] for task in tasks if task["lastStatus"] == "RUNNING"}
-    harness.wait_until("it runs", lambda: len(running()) == TASKS, 20)
+    harness.wait_until("it runs", lambda: len(running()) == TASKS)
     return running
 
 
@@ -66,7 +66,7 @@ def test_one_manager_at_a_time_while_everything_runs_on(cluster):
                                               f"{left} without --max-level.")
             assert listed(cluster)["level"] == LEVEL
         replace(cluster, "m2", NEXT)
-        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == LEVEL + 1, 10)
+        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == LEVEL + 1)
         writer.wait_for(10)
     assert tag(cluster, "m2") == [{"key": "owner", "value": "me"}]
     assert running() == before
@@ -87,7 +87,7 @@ def test_the_way_back_is_open_until_the_level_rises(cluster):
     assert {m["name"]: m["release"] for m in listed(cluster)["managers"]} == {"m1": NEXT_VERSION, "m2": harness.version(), "m3": NEXT_VERSION}
     for name in NAMES:
         replace(cluster, name, NEXT)
-    harness.wait_until("the level rises", lambda: cluster.status("m3")["level"] == LEVEL + 1, 10)
+    harness.wait_until("the level rises", lambda: cluster.status("m3")["level"] == LEVEL + 1)
     stop(cluster, "m3")
     cluster.programs["m3"] = harness.CAIS
     status, said = cluster.recover("m3")

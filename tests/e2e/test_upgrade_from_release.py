@@ -37,7 +37,7 @@ def state(version, tmp_path):
 
 def said(program, *words):
     return subprocess.run([program, *words], check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
-                          timeout=20 * harness.PATIENCE).stdout
+                          timeout=harness.HANG_S, env=harness.environment_for(program)).stdout
 
 
 def connected(program, directory):
@@ -75,10 +75,10 @@ class Service:
     def grow(self, by_manager):
         """One task more runs on each worker, and those that ran are the same processes. Verbs of both versions reach them."""
         directory = self.cluster.path / by_manager
-        harness.wait_until("both workers are there", lambda: connected(NEW, directory) == 2, 20)
+        harness.wait_until("both workers are there", lambda: connected(NEW, directory) == 2)
         count = len(self.known) + 2
         self.ecs.update_service(service="web", desiredCount=count)
-        harness.wait_until(f"{count} tasks run", lambda: len(self.running()) == count, 20)
+        harness.wait_until(f"{count} tasks run", lambda: len(self.running()) == count)
         live = harness.processes_of_tasks()
         running = self.running()
         assert sorted(collections.Counter(running.values()).values()) == [count // 2] * 2
@@ -137,7 +137,7 @@ def test_forth_and_back_and_forth(cluster, service, old, old_level):
         for name in NAMES:
             replace(cluster, name, NEW)
             writer.wait_for(5)
-        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == new_level, 10)
+        harness.wait_until("the level rises", lambda: listed(cluster)["level"] == new_level)
         service.grow("m1")
     if rule:
         assert default_rule(cluster) == rule
@@ -151,7 +151,7 @@ def test_forth_and_back_and_forth(cluster, service, old, old_level):
 def test_a_snapshot_is_read_by_the_other_version(newer_leads, old, state):
     state.programs = {"m1": NEW, "m2": old} if newer_leads else {"m1": old, "m2": NEW}
     state.open_backup(*(("--max-level", state.level) if newer_leads else ()))
-    harness.wait_until("its token is there", state.token_file().exists, 10)
+    harness.wait_until("its token is there", state.token_file().exists)
     state.join("m2", "b")
     state.wait_roles({"m1": "voter", "m2": "voter"})
     state.assert_as_before("m2")
@@ -169,7 +169,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     stop(state, "m1")
     state.programs["m1"] = NEW
     state.start("m1")
-    harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level, 20)
+    harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)
     state.verb("m1", "backup", state.path / "new.backup")
     stop(state, "m1")
     state.programs["m1"] = old
@@ -177,7 +177,7 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     assert state.wait_end("m1") != 0
     assert "its cluster has risen to a level" in state.log("m1").splitlines()[-1]
     restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2"], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=20 * harness.PATIENCE)
+                              capture_output=True, text=True, timeout=harness.HANG_S, env=harness.environment_for(old))
     assert restored.returncode != 0 and not (state.path / "m2").exists()
     assert ("is of another version" if state.level == 1 else "restore it with a newer one") in restored.stderr
 
@@ -208,10 +208,10 @@ def test_an_older_manager_is_named_where_its_records_are_missing(cluster):
     cluster.client("m1").create_cluster(clusterName="new")
     cluster.client("m3").create_cluster(clusterName="old")
     asked = subprocess.run([NEW, "audit", "--json", "--dir", cluster.path / "m1"], stdin=subprocess.DEVNULL, capture_output=True,
-                           text=True, timeout=20 * harness.PATIENCE, check=True)
+                           text=True, timeout=harness.HANG_S, check=True)
     assert [json.loads(line)["requestParameters"]["clusterName"] for line in asked.stdout.splitlines()] == ["new"]
     assert "manager m3 does not answer" in asked.stderr
     for name in ("m3", "m1"):
         replace(cluster, name, NEW)
-    harness.wait_until("the level rises", lambda: listed(cluster)["level"] > 1, 10)
-    harness.wait_until("that is recorded", lambda: '"RaiseLevel"' in cluster.verb("m1", "audit", "--json"), 10)
+    harness.wait_until("the level rises", lambda: listed(cluster)["level"] > 1)
+    harness.wait_until("that is recorded", lambda: '"RaiseLevel"' in cluster.verb("m1", "audit", "--json"))

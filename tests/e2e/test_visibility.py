@@ -16,7 +16,7 @@ CONTAINERS = [{"name": "main", "image": "main", "memory": 16, "command": ["sh", 
 @pytest.fixture(scope="module", autouse=True)
 def longest_commit_delay():
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("CAIS_TEST_COMMIT_DELAY_MS", "1000")
+        patch.setenv(harness.COMMIT_DELAY, "1000")
         yield
 
 
@@ -51,7 +51,7 @@ def test_a_deferred_table_lags_only_for_a_stale_read(lab, api):
         missed = arn not in stale.list_task_definitions(familyPrefix="lag", sort="DESC")["taskDefinitionArns"]
         assert arn in ecs.list_task_definitions(familyPrefix="lag", sort="DESC")["taskDefinitionArns"]
         return missed
-    harness.wait_until("the commit delay shows", stale_read_misses_a_new_revision, 60)
+    harness.wait_until("the commit delay shows", stale_read_misses_a_new_revision)
 
 
 def test_policies_see_the_newest_revision_of_a_family(lab, api):
