@@ -1,347 +1,326 @@
-"""The stages of tests/run, and the count they end with."""
+"""What tests/run runs: the gate, and the second tier behind it (docs/dev/testing.md)."""
 import argparse
 import contextlib
+import functools
+import json
 import os
 import pathlib
 import re
-import resource
-import signal
 import subprocess
 import sys
-import time
-import xml.etree.ElementTree as xml
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-SKIPPED = 77  # The exit status of a check that cannot run here and says why.
-VERDICTS = {0: "ok", SKIPPED: "skipped"}
-CHECKS = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
+from runner import ROOT, Run
+
+JOBS = os.cpu_count()
+E2E = ROOT / "tests/e2e"
+BENCH = ROOT / "tests/bench/run"
+LANES = 4  # End-to-end files that run at the same time.
+GATE_SEEDS = 8
+GATE_POWER_CUTS = 1000
+GATE_HISTORIES = 500  # Of services. The second tier runs all ten thousand, without sanitizers.
+SEEDS = 70
+POWER_CUTS = 6000
+KILLS = 10
+FAILING_CALLS = 18
+FLIPS = 150
+FLIPS_WRONG = 4  # Pages have no checksums, so one flip in some hundreds is served wrongly.
+MUTANTS = ("uncommitted_applied", "wrong_worker", "token_not_remembered", "version_stands_still", "silence_not_reset")
+TIDY_COMMITS = 80  # clang-tidy sees the files that these have changed: all files take 15 processor minutes.
 FUZZ_SECONDS = 20
-QUICK_TO_COMPILE = ["-DCMAKE_C_FLAGS_DEBUG=-O0 -g1"]  # For what takes longer to compile than to run.
-TIDY_COMMITS = 80  # Of which clang-tidy sees the files: it takes 15 minutes of a processor for all.
-E2E_SECONDS = 1800
-LANES = 3  # Of stories that go side by side.
-ANALYSIS_SECONDS = 900
-CRASH_IMAGES = 6000
-CRASH_KILLS = 10
-CRASH_CALLS = 18
-CRASH_FLIPS = 150
-CRASH_FLIPS_WRONG = 4  # Pages have no checksums: one in some hundreds is. Before records had, it was one in sixteen.
-CRASH_SECONDS = 240
-HISTORIES_SLOW = 500  # Of services, under sanitizers; without them it is all ten thousand.
-PACKAGE_SECONDS = 600
-SIM_SEEDS = 70
-SIM_SECONDS = 300
-SIM_MUTANTS = ("uncommitted_applied", "wrong_worker", "token_not_remembered", "version_stands_still", "silence_not_reset")
-THREADED = ("env_adopt", "fabric", "fabric_faults", "queue", "api", "api_taken", "https", "core", "images", "load", "rpc_server", "dns", "upstream")  # Units whose code runs on several threads.
+GATE_E2E_TARGETS = ["cais", "crash_clock"]
+E2E_TARGETS = ["cais", "cais_next", "cais_faulty", "crash_inject", "crash_clock", "delivery_check"]
+CRASH_TARGETS = ["crash_record", "crash_workload", "crash_images"]
+SANITIZED = {"ASAN_OPTIONS": "verify_asan_link_order=0"}  # Some tests preload a library.
 
 
-class Tally:
-    def __init__(self):
-        self.passed = 0
-        self.failed = 0
-        self.skipped = []
-
-    def note(self, ok):
-        if ok:
-            self.passed += 1
-        else:
-            self.failed += 1
+# ---- builds
 
 
-class Run:
-    """Where things are built, and what came out so far."""
-
-    def __init__(self, build, pattern):
-        self.build = build
-        self.pattern = pattern
-        self.tally = Tally()
-        self.logs = build / "test-logs"
-        self.logs.mkdir(parents=True, exist_ok=True)
-
-    def command(self, name, words, shown=False, timeout=None, env=None):
-        """Run one command from the root. Its output goes to a log, which is shown if it fails."""
-        log = self.logs / (re.sub(r"\W+", "-", name) + ".log")
-        began = time.monotonic()
-        worked = processor_seconds()
-        print(f"== {name}", flush=True)
-        with open(log, "wb") as out:
-            child = subprocess.Popen(
-                [str(w) for w in words], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=None if shown else out,
-                stderr=None if shown else subprocess.STDOUT, env={**os.environ, **(env or {})}, start_new_session=True)
-            status = wait(child, timeout)
-        took = time.monotonic() - began
-        if status not in (0, SKIPPED) and not shown:
-            lines = log.read_text(errors="replace").splitlines()
-            print("\n".join(lines[-80:]))
-        worked = processor_seconds() - worked
-        print(f"   {VERDICTS.get(status, f'failed ({status})')} in {took:.0f} s, {worked:.0f} s of processors", flush=True)
-        return status, log
-
-    @contextlib.contextmanager
-    def beside(self, name, words):
-        """A check that takes what the body leaves of the processors, and has them for itself after that."""
-        log = self.logs / f"{name}.log"
-        print(f"== {name}, beside what follows", flush=True)
-        with open(log, "wb") as out:
-            child = subprocess.Popen(["nice", "-n", "19", *map(str, words)], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out,
-                                     stderr=subprocess.STDOUT, start_new_session=True)
-        with contextlib.suppress(OSError):  # Linux weighs sessions against each other by this, and niceness only within one.
-            pathlib.Path(f"/proc/{child.pid}/autogroup").write_text("19")
-        try:
-            yield
-        except BaseException:
-            os.killpg(child.pid, signal.SIGKILL)
-            child.wait()
-            raise
-        print(f"== {name}, the rest", flush=True)
-        worked = processor_seconds()
-        status = wait(child, ANALYSIS_SECONDS)
-        worked = processor_seconds() - worked
-        if status not in (0, SKIPPED):
-            print("\n".join(log.read_text(errors="replace").splitlines()[-80:]))
-        print(f"   {VERDICTS.get(status, f'failed ({status})')}, {worked:.0f} s of processors", flush=True)
-        self.count(name, status, log)
-
-    def check(self, name, words, **how):
-        """One command that counts as one test."""
-        status, log = self.command(name, words, **how)
-        self.count(name, status, log)
-        return status == 0
-
-    def count(self, name, status, log):
-        if status == SKIPPED:
-            self.tally.skipped.append((name, log.read_text(errors="replace").strip()))
-        else:
-            self.tally.note(status == 0)
+def configure(run, preset):
+    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-B", run.build / preset])
 
 
-def processor_seconds():
-    """What the children that have ended took of all processors."""
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
+def compile_command(run, preset, targets):
+    return ["cmake", "--build", run.build / preset, "-j", JOBS, "--target", *targets, "--", "--quiet"]
 
 
-def wait(child, timeout):
-    """The exit status. One that takes too long is asked to end, then made to, with its group."""
-    for bound, then in ((timeout, signal.SIGINT), (60, signal.SIGKILL)):
-        try:
-            return child.wait(bound)
-        except subprocess.TimeoutExpired:
-            print(f"   no end after {bound} s", flush=True)
-            os.killpg(child.pid, then)
-        except KeyboardInterrupt:
-            os.killpg(child.pid, signal.SIGINT)
-            child.wait()
-            raise
-    child.wait()
-    return -signal.SIGKILL
+def build(run, preset, targets):
+    configured = (run.build / preset / "build.ninja").exists() or configure(run, preset)
+    return configured and run.step(f"build {preset}", compile_command(run, preset, targets))
 
 
-def build(run, preset, targets=(), flags=()):
-    where = run.build / preset
-    words = ["cmake", "--build", where, "-j", str(os.cpu_count())]
-    words += ["--target", *targets] if targets else []
-    return (run.check(f"configure {preset}", ["cmake", "--preset", preset, "-B", where, *flags])
-            and run.check(f"build {preset}", words))
+# ---- ctest and pytest
 
 
-def count_ctest(run, report):
-    for case in xml.parse(report).getroot().iter("testcase"):
-        output = case.findtext("system-out") or ""
-        if case.find("skipped") is not None:
-            run.tally.skipped.append((case.get("name"), output.strip()))
-            continue
-        ok = case.get("status") == "run"
-        checks, failures, errors = (sum(map(int, column)) for column in zip(*CHECKS.findall(output) or [(0, 0, 0)]))
-        run.tally.passed += checks - failures - errors
-        run.tally.failed += failures + errors
-        if checks == 0 or (not ok and failures + errors == 0):
-            run.tally.note(ok)
+def ctest(run, name, preset, selection):
+    jobs = 2 * JOBS  # Unit tests wait for about half of their time.
+    words = ["ctest", "--test-dir", run.build / preset, "-j", jobs, "--output-on-failure", "--no-tests=error",
+             "--test-output-size-passed", 1 << 20, *selection]  # A suite prints its counts last.
+    run.suite(name, words, "--output-junit", run.count_ctest,
+              env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests/tsan.supp'}", "CAIS_HISTORIES": str(GATE_HISTORIES)})
 
 
-def ctest(run, name, preset, pattern):
-    report = run.logs / f"ctest-{preset}.xml"
-    report.unlink(missing_ok=True)
-    jobs = os.cpu_count() + 1  # A third of the time of units is waiting.
-    words = ["ctest", "--test-dir", run.build / preset, "-j", str(jobs), "--output-on-failure",
-             "--output-junit", report, "--timeout", "120"]
-    words += ["-R", pattern] if pattern else []
-    run.command(name, words, env={"TSAN_OPTIONS": f"suppressions={ROOT / 'tests' / 'tsan.supp'}",
-                                  "CAIS_HISTORIES": str(HISTORIES_SLOW)})
-    if report.exists():
-        count_ctest(run, report)
-    else:
-        run.tally.note(False)
+def ctest_targets(run, preset):
+    """For each of ctest's tests, the targets that it needs built."""
+    listing = subprocess.run(["ctest", "--test-dir", run.build / preset, "--show-only=json-v1"], stdout=subprocess.PIPE, check=True)
+    labels = {test["name"]: each["value"] for test in json.loads(listing.stdout)["tests"] for each in test["properties"]
+              if each["name"] == "LABELS"}
+    return {name: [label.removeprefix("target:") for label in own if label.startswith("target:")] for name, own in labels.items()}
+
+
+@functools.cache
+def can_make_networks():
+    return subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode == 0
+
+
+def pytest(run, name, preset, tests, env):
+    """Files run side by side where each lane can have a network of its own."""
+    files = {str(test).partition("::")[0] for test in tests}
+    lanes = ["--dist=loadfile", f"--tx={min(LANES, len(files))}*popen//python={E2E / 'lane'}"] if can_make_networks() else []
+    words = ["/usr/bin/python3", "-B", "-m", "pytest", "-p", "no:cacheprovider", "-v", "--tb=short", "--color=no", *lanes, *tests]
+    run.suite(name, words, "--junitxml", run.count_pytest, shown=True,
+              env={"CAIS": str(run.build / preset / "cais"), "CAIS_LOGS": str(run.logs), **env})
+
+
+def e2e_files():
+    return sorted(E2E.glob("test_*.py"))
+
+
+def is_in_gate(file):
+    return re.search(r"^pytestmark = .*pytest\.mark\.gate", file.read_text(), re.M) is not None
+
+
+# ---- the gate: one sanitized build, and Debian's packages only
 
 
 def units(run):
-    """Unit tests and lint, under AddressSanitizer and UndefinedBehaviorSanitizer."""
-    if build(run, "asan"):
-        ctest(run, "unit and lint", "asan", run.pattern)
+    ctest(run, "lint and unit tests", "asan", [])
 
 
-@contextlib.contextmanager
-def threads(run):
-    """The units that have threads, under ThreadSanitizer. They are built beside the body, and run after it."""
-    where = run.build / "tsan"
-    run.check("configure tsan", ["cmake", "--preset", "tsan", "-B", where, *QUICK_TO_COMPILE])
-    with run.beside("build tsan", ["cmake", "--build", where, "-j", os.cpu_count(), "--target", *(f"test_{name}" for name in THREADED)]):
-        yield
-    ctest(run, "threads", "tsan", rf"^unit\.({'|'.join(THREADED)})$")
+def gate_e2e(run, tests):
+    pytest(run, "end to end, sanitized", "asan", tests, {})
 
 
-@contextlib.contextmanager
-def preparations(run):
-    """What later stages need."""
-    with run.beside("the released version", [ROOT / "tests/released/build", run.build / "released"]):
-        with run.beside("a root for the package", [ROOT / "tests/fresh/package", "--prepare"]):
-            yield
+def gate(run):
+    asan = run.build / "asan"
+    if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
+        return
+    units(run)
+    run.check("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS], env={"CAIS_SIM_BUILD": str(asan)})
+    run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS], env=SANITIZED)
+    gate_e2e(run, list(filter(is_in_gate, e2e_files())))
 
 
-@contextlib.contextmanager
-def others(run):
-    """What else there is to look at, once the builds are done: the tests of crashes use one processor, and stories mostly wait."""
-    with run.beside("clang-tidy", [ROOT / "tests/lint/clang-tidy", "--build", run.build / "asan", "--recent", TIDY_COMMITS]):
-        yield
+# ---- the second tier
+
+
+def crashes(run):
+    """Power cuts, failing calls and kills lose nothing, and a disk or a read that breaks a promise is noticed."""
+    def check(name, program, *words, encrypted=False):
+        first = [ROOT / "tests/crash/enciphered", program] if encrypted else [ROOT / "tests/crash" / program]
+        run.check(name, [*first, "--build", run.build / "release", *words])
+
+    check("power cuts", "run", "--images", POWER_CUTS)
+    check("power cuts, encrypted", "run", "--images", POWER_CUTS // 4, encrypted=True)
+    for mutant in ("nosync", "nometasync", "nodirsync"):
+        check(f"power cuts, mutant {mutant}", "run", "--images", 500, "--mutant", mutant)
+    check("failing calls", "inject")
+    check("failing calls of a manager", "inject_manager", "--most", FAILING_CALLS)
+    check("failing calls of a manager that joins", "inject_joining", "--most", FAILING_CALLS // 2)
+    check("failing calls of a manager that fetches a snapshot", "inject_joining", "--most", FAILING_CALLS // 2, "--image")
+    check("a disk that dies while the key is changed", "inject_key", "--kind", "sync", "--kind", "rename", "--most", 3)
+    check("flipped bits", "flip", "--flips", FLIPS, "--wrong", FLIPS_WRONG)
+    check("durable names", "names")
+    check("kills", "kill", "--kills", KILLS)
+    check("kills, encrypted", "kill", "--kills", KILLS, encrypted=True)
+    check("kills, with stale reads", "kill", "--kills", KILLS, "--stale")
+
+
+def simulator(run):
+    release = run.build / "release"
+    run.check("simulator", [ROOT / "tests/sim/run", "--seeds", SEEDS, "--jobs", JOBS], env={"CAIS_SIM_BUILD": str(release)})
+    run.check("planted bugs", [ROOT / "tests/sim/mutants/run", "--build", release, "--seeds", 30,
+                               *(f"--only={name}" for name in MUTANTS)])
+    programs = ctest_targets(run, "release")["unit.histories"]
+    if build(run, "release", programs):
+        run.check("histories of services", [release / "tests" / programs[0], "histories"])
+
+
+def download_tools(run, tests):
+    """The programs of others that these tests use. A test whose program cannot be had is skipped, and says so."""
+    tools = {
+        "CAIS_TERRAFORM": ("terraform", "terraform", [ROOT / "deploy/install-terraform"], []),
+        "CAIS_SEAWEEDFS": ("seaweedfs", "object_store", [ROOT / "deploy/from-conda-forge"], ["weed", "seaweedfs"]),
+        "CAIS_JAVASCRIPT": ("javascript", "CAIS_JAVASCRIPT", [ROOT / "tests/interop/javascript/install"], []),
+        "CAIS_BROWSER_TOOLS": ("browser", "CAIS_BROWSER_TOOLS", [ROOT / "tests/console/install"], []),
+    }
+    sources = "".join(pathlib.Path(str(test).partition("::")[0]).read_text() for test in tests)
+    for folder, used_by, program, more in tools.values():
+        if used_by in sources:
+            run.command(f"download {folder}", [*program, run.build / folder, *more])
+    return {variable: str(run.build / tool[0]) for variable, tool in tools.items()}
+
+
+def release_e2e(run, tests):
+    if build(run, "release", E2E_TARGETS):
+        pytest(run, "end to end", "release", tests, download_tools(run, tests))
+
+
+def benchmark_says(option):
+    return subprocess.run([BENCH, option], stdout=subprocess.PIPE, text=True, check=True).stdout.split()
+
+
+def benchmarks(run):
+    """Each at its smallest size, for its exit status only."""
+    lane = [E2E / "lane"] if can_make_networks() else []
+    for name in benchmark_says("--list"):
+        run.check(f"benchmark {name}", [*lane, BENCH, name, "--smallest", "--build", run.build / "release", "--scratch", run.build / "bench"],
+                  env={"CAIS_BROWSER_TOOLS": str(run.build / "browser")})
 
 
 def package(run):
-    """The package of the release build in a bare Debian. It runs alone, since it prints how long installing takes."""
-    status, log = run.command("package", [ROOT / "tests/fresh/package", run.build / "release"], timeout=PACKAGE_SECONDS)
-    run.count("package", status, log)
-    for figure in re.findall(r"^bare machine .*", log.read_text(errors="replace"), re.M):
+    run.check("package", [ROOT / "tests/fresh/package", run.build / "release"])
+    for figure in re.findall(r"^bare machine .*", run.log_of("package").read_text(errors="replace"), re.M):
         print(f"   {figure}", flush=True)
 
 
+def second_tier(run):
+    """The gate's build is what clang-tidy reads. Crash tests use one processor, and benchmarks and end-to-end tests mostly
+    wait, so other builds and clang-tidy run in the background."""
+    targets = [*E2E_TARGETS, *CRASH_TARGETS, "history_check", "sim_run", *benchmark_says("--targets")]
+    if not (run.step("packages", [ROOT / "deploy/install-deps", "--bench"]) and build(run, "asan", ["gate"])
+            and build(run, "release", targets) and configure(run, "tsan")):
+        return
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(run.in_background("clang-tidy", [ROOT / "tests/lint/clang-tidy", "--build", run.build / "asan",
+                                                             "--recent", TIDY_COMMITS]))
+        stack.enter_context(run.in_background("build tsan", compile_command(run, "tsan", ["threads"])))
+        stack.enter_context(run.in_background("a root for the package", [ROOT / "tests/fresh/package", "--prepare"]))
+        with run.in_background("build the released versions", [ROOT / "tests/released/build", run.build / "released"]):
+            crashes(run)
+            simulator(run)
+            run.check("types of the console's tests", [ROOT / "tests/console/check", run.build / "browser"])
+            benchmarks(run)
+        release_e2e(run, e2e_files())
+    ctest(run, "threads", "tsan", ["-L", "^threads$"])
+    package(run)
+
+
 def fuzz(run):
-    """Some seconds of each fuzz target, by libFuzzer. The units have a short look at each without it."""
-    targets = [source.stem for source in (ROOT / "tests/fuzz").glob("fuzz_*.c")]
-    if not targets or not build(run, "fuzz", targets, QUICK_TO_COMPILE):
+    """Some seconds of each fuzz target under libFuzzer. The gate only replays their corpora."""
+    targets = sorted(source.stem for source in (ROOT / "tests/fuzz").glob("fuzz_*.c"))
+    if not build(run, "fuzz", targets):
         return
-    for target in sorted((run.build / "fuzz" / "tests").glob("fuzz_*")):
-        if target.is_file() and os.access(target, os.X_OK):
-            corpus = run.build / "fuzz-corpus" / target.name
-            corpus.mkdir(parents=True, exist_ok=True)
-            seeds = [d for d in [ROOT / "tests/fuzz/corpus" / target.name.removeprefix("fuzz_")] if d.is_dir()]
-            run.check(target.name, [target, f"-max_total_time={FUZZ_SECONDS}", f"-artifact_prefix={run.logs}/",
-                                    corpus, *seeds], timeout=120)
+    for target in targets:
+        corpus = run.build / "fuzz-corpus" / target
+        corpus.mkdir(parents=True, exist_ok=True)
+        seeds = ROOT / "tests/fuzz/corpus" / target.removeprefix("fuzz_")
+        run.check(target, [run.build / "fuzz/tests" / target, f"-max_total_time={FUZZ_SECONDS}", f"-artifact_prefix={run.logs}/",
+                           corpus, *([seeds] if seeds.is_dir() else [])])
 
 
-def count_pytest(run, report):
-    for case in xml.parse(report).getroot().iter("testcase"):
-        skipped = case.find("skipped")
-        if skipped is not None:
-            run.tally.skipped.append((f"{case.get('classname')}.{case.get('name')}", skipped.get("message", "")))
+# ---- tests that match a pattern
+
+
+def unit_matches(pattern, name):
+    """Does the pattern match the name of this test of ctest, or of a test function in it?"""
+    source = ROOT / "tests/unit" / f"test_{name.removeprefix('unit.')}.c"
+    functions = re.findall(r"^TEST\((\w+)", source.read_text(), re.M) if source.exists() else []
+    return any(map(pattern.search, [name, *functions]))
+
+
+def run_matching_units(run, pattern):
+    if not build(run, "asan", ["build.ninja"]):
+        return
+    found = {name: targets for name, targets in ctest_targets(run, "asan").items() if unit_matches(pattern, name)}
+    targets = sorted({target for targets in found.values() for target in targets})
+    if found and (not targets or build(run, "asan", targets)):
+        ctest(run, "lint and unit tests", "asan", ["-R", f"^({'|'.join(map(re.escape, found))})$"])
+
+
+def matching_e2e(pattern, files):
+    """As pytest names them: whole files whose name matches as e2e.NAME, and single tests."""
+    found = []
+    for file in files:
+        if pattern.search(f"e2e.{file.stem.removeprefix('test_')}"):
+            found.append(file)
         else:
-            run.tally.note(case.find("failure") is None and case.find("error") is None)
+            found += [f"{file}::{name}" for name in re.findall(r"^def (test_\w+)", file.read_text(), re.M) if pattern.search(name)]
+    return found
 
 
-def lanes():
-    """For pytest: files of stories go side by side, each lane in a network of its own, where one can be made."""
-    if subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode != 0:
-        return []
-    return ["--dist=loadfile", f"--tx={LANES}*popen//python={ROOT / 'tests/e2e/lane'}"]
+def run_matching_e2e(run, pattern):
+    """Each test runs on the build of its tier."""
+    tests = matching_e2e(pattern, filter(is_in_gate, e2e_files()))
+    if tests and build(run, "asan", GATE_E2E_TARGETS):
+        gate_e2e(run, tests)
+    tests = matching_e2e(pattern, (file for file in e2e_files() if not is_in_gate(file)))
+    if tests:
+        release_e2e(run, tests)
 
 
-def e2e(run):
-    """Stories on real processes, through the real clients."""
-    if not build(run, "release", ["cais", "cais_next", "cais_faulty", "crash_inject", "crash_clock", "delivery_check"]):
-        return
-    run.command("terraform", [ROOT / "deploy/install-terraform", run.build / "terraform"])  # Or its story is skipped, and says so.
-    run.command("seaweedfs", [ROOT / "deploy/from-conda-forge", run.build / "seaweedfs", "weed", "seaweedfs"])
-    run.command("the SDK for JavaScript", [ROOT / "tests/interop/javascript/install", run.build / "javascript"])
-    run.command("Playwright", [ROOT / "tests/console/install", run.build / "browser"])
-    report = run.logs / "pytest.xml"
-    report.unlink(missing_ok=True)
-    words = ["/usr/bin/python3", "-B", "-m", "pytest", "-p", "no:cacheprovider", "-v", "--tb=short", "--color=no",
-             f"--junitxml={report}", *lanes(), "tests/e2e"]
-    words += ["-k", run.pattern] if run.pattern else []
-    status, _ = run.command("end to end", words, shown=True, timeout=E2E_SECONDS,
-                            env={"CAIS": str(run.build / "release" / "cais"), "CAIS_TERRAFORM": str(run.build / "terraform"),
-                                 "CAIS_SEAWEEDFS": str(run.build / "seaweedfs"), "CAIS_JAVASCRIPT": str(run.build / "javascript"),
-                                 "CAIS_BROWSER_TOOLS": str(run.build / "browser")})
-    if report.exists():
-        count_pytest(run, report)
-    nothing_selected = status == 5 and run.pattern
-    if status not in (0, 1) and not nothing_selected:
-        run.tally.note(False)  # Broke off.
+# ---- the command line
 
 
-def crash(run):
-    """Power cuts and kills: none may lose anything, and whoever breaks a promise must be noticed."""
-    targets = ["crash_record", "crash_workload", "crash_images", "crash_inject", "cais", "history_check"]
-    if not build(run, "release", targets):
-        return
-    words = [ROOT / "tests/crash/run", "--build", run.build / "release"]
-    run.check("power cuts", [*words, "--images", CRASH_IMAGES], timeout=CRASH_SECONDS)
-    run.check("power cuts, enciphered", [ROOT / "tests/crash/enciphered", "run", *words[1:], "--images", CRASH_IMAGES // 4],
-              timeout=CRASH_SECONDS)
-    for mutant in ("nosync", "nometasync", "nodirsync"):
-        run.check(f"power cuts, mutant {mutant}", [*words, "--images", 500, "--mutant", mutant], timeout=CRASH_SECONDS)
-    run.check("failing calls", [ROOT / "tests/crash/inject", "--build", run.build / "release"], timeout=CRASH_SECONDS)
-    run.check("failing calls of a manager", [ROOT / "tests/crash/inject_manager", "--build", run.build / "release", "--most", CRASH_CALLS],
-              timeout=CRASH_SECONDS)
-    words = [ROOT / "tests/crash/inject_joining", "--build", run.build / "release", "--most", CRASH_CALLS // 2]
-    run.check("failing calls of a manager that joins", words, timeout=CRASH_SECONDS)
-    run.check("failing calls of a manager that fetches an image", [*words, "--image"], timeout=CRASH_SECONDS)
-    run.check("a disk that dies while the key is changed", [ROOT / "tests/crash/inject_key", "--build", run.build / "release",
-                                                            "--kind", "sync", "--kind", "rename", "--most", 3], timeout=CRASH_SECONDS)
-    run.check("turned bits", [ROOT / "tests/crash/flip", "--build", run.build / "release", "--flips", CRASH_FLIPS, "--wrong",
-                               CRASH_FLIPS_WRONG],
-              timeout=CRASH_SECONDS)
-    run.check("durable names", [ROOT / "tests/crash/names", "--build", run.build / "release"], timeout=CRASH_SECONDS)
-    words = [ROOT / "tests/crash/kill", "--build", run.build / "release", "--kills"]
-    run.check("kills", [*words, CRASH_KILLS], timeout=CRASH_SECONDS)
-    run.check("kills, enciphered", [ROOT / "tests/crash/enciphered", "kill", *words[1:], CRASH_KILLS], timeout=CRASH_SECONDS)
-    run.check("kills, with stale reads", [*words, CRASH_KILLS, "--stale"], timeout=CRASH_SECONDS)
-
-
-def sim(run):
-    """Whole clusters under faults, simulated; every invariant holds for each seed."""
-    words = [ROOT / "tests/sim/run", "--seeds", SIM_SEEDS, "--jobs", os.cpu_count()]
-    run.check("simulator", words, timeout=SIM_SECONDS, env={"CAIS_SIM_BUILD": str(run.build / "release")})
-    words = [ROOT / "tests/sim/mutants/run", "--build", run.build / "release", "--seeds", 30]
-    for name in SIM_MUTANTS:
-        words += ["--only", name]
-    run.check("planted bugs", words, timeout=SIM_SECONDS)
-    if build(run, "release", ["test_histories"]):
-        run.check("histories of services", [run.build / "release/tests/test_histories"], timeout=SIM_SECONDS)
+def regular_expression(text):
+    try:
+        return re.compile(text)
+    except re.error as error:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a regular expression: {error}") from None
 
 
 def options():
-    parser = argparse.ArgumentParser(prog="tests/run", description="Build and test everything.")
-    parser.add_argument("--unit", action="store_true", help="only unit tests and lint")
-    parser.add_argument("--e2e", action="store_true", help="only end-to-end tests")
-    parser.add_argument("--fuzz", action="store_true", help="only the fuzz targets, some seconds each, which nothing else runs")
-    parser.add_argument("-k", dest="pattern", metavar="PATTERN", help="only tests whose name matches")
-    parser.add_argument("--build-dir", type=pathlib.Path, default=ROOT / "build", help="default: build")
-    return parser.parse_args()
+    parser = argparse.ArgumentParser(prog="tests/run", description="Build and test. Without options this runs the gate: lint, unit "
+                                     "tests, the simulator, power cuts and the main end-to-end tests, on one sanitized build.")
+    what = parser.add_mutually_exclusive_group()
+    what.add_argument("--all", action="store_true", help="the gate, then the second tier")
+    what.add_argument("--second-tier", action="store_true", help="only what --all adds to the gate")
+    what.add_argument("--unit", action="store_true", help="only lint and unit tests")
+    what.add_argument("--e2e", action="store_true", help="only end-to-end tests: all of them, on the release build")
+    what.add_argument("--fuzz", action="store_true", help="only the fuzz targets under libFuzzer, some seconds each")
+    parser.add_argument("-k", dest="pattern", metavar="PATTERN", type=regular_expression,
+                        help="only lint, unit and end-to-end tests whose name matches this regular expression, such as unit.api_secret, "
+                        "e2e.kill_leader or the name of a test function; builds only what they need")
+    parser.add_argument("--commit-delay", metavar="MS", type=int,
+                        help="how long managers in end-to-end tests may defer a commit, 0 to 1000; default: 20")
+    parser.add_argument("--build-dir", metavar="DIR", type=pathlib.Path, default=ROOT / "build", help="default: build")
+    chosen = parser.parse_args()
+    if chosen.pattern and (chosen.all or chosen.second_tier or chosen.fuzz):
+        parser.error("-k goes alone, or with --unit or --e2e")
+    if chosen.commit_delay is not None and not 0 <= chosen.commit_delay <= 1000:
+        parser.error("--commit-delay must be from 0 to 1000")
+    return chosen
+
+
+def run_matching(run, chosen):
+    if not chosen.e2e:
+        run_matching_units(run, chosen.pattern)
+    if not chosen.unit:
+        run_matching_e2e(run, chosen.pattern)
+    if not (run.passed or run.failures or run.skipped):
+        sys.exit(f"tests/run: no test matches {chosen.pattern.pattern!r}")
 
 
 def main():
     chosen = options()
-    everything = not (chosen.unit or chosen.e2e or chosen.fuzz)
-    run = Run(chosen.build_dir.resolve(), chosen.pattern)
-    began = time.monotonic()
-    if everything or chosen.unit:
-        units(run)
-    if chosen.fuzz:
+    run = Run(chosen.build_dir.resolve())
+    if chosen.commit_delay is not None:
+        os.environ["CAIS_TEST_COMMIT_DELAY_MS"] = str(chosen.commit_delay)
+    if chosen.pattern:
+        run_matching(run, chosen)
+    elif chosen.unit:
+        if build(run, "asan", ["gate"]):
+            units(run)
+    elif chosen.e2e:
+        release_e2e(run, e2e_files())
+    elif chosen.fuzz:
         fuzz(run)
-    if everything and not chosen.pattern:
-        with preparations(run):
-            build(run, "release", ["cais"])
-            with threads(run), others(run):
-                crash(run)
-                sim(run)
-                e2e(run)
-        package(run)
-    elif everything or chosen.e2e:
-        e2e(run)
-    for name, reason in run.tally.skipped:
-        print(f"skipped: {name}: {reason}")
-    print(f"took {time.monotonic() - began:.0f} s; logs are in {run.logs}")
-    print(f"{run.tally.passed} passed, {run.tally.failed} failed")
-    return 0 if run.tally.failed == 0 and run.tally.passed > 0 else 1
+    else:
+        if not chosen.second_tier:
+            gate(run)
+        if chosen.all or chosen.second_tier:
+            second_tier(run)
+    return run.summarize()
 
 
 if __name__ == "__main__":

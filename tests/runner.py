@@ -1,0 +1,168 @@
+"""Runs the commands of tests/stages.py, keeps their logs, and counts and times their tests."""
+import contextlib
+import os
+import pathlib
+import re
+import resource
+import signal
+import subprocess
+import time
+import xml.etree.ElementTree as xml
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+SKIPPED = 77  # The exit status of a check that cannot run here and says why.
+VERDICTS = {0: "ok", SKIPPED: "skipped"}
+CHECKS = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
+HANG_SECONDS = 2400  # Of any one command. It only ends one that hangs.
+LOG_LINES_SHOWN = 80
+SLOWEST_SHOWN = 10
+
+
+def processor_seconds():
+    """Used by the children that have ended."""
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return used.ru_utime + used.ru_stime
+
+
+def wait(child):
+    """The exit status. A child that hangs is interrupted, then killed, with its process group."""
+    for limit, then in ((HANG_SECONDS, signal.SIGINT), (60, signal.SIGKILL)):
+        try:
+            return child.wait(limit)
+        except subprocess.TimeoutExpired:
+            print(f"   still running after {limit} s", flush=True)
+            os.killpg(child.pid, then)
+        except KeyboardInterrupt:
+            os.killpg(child.pid, signal.SIGINT)
+            child.wait()
+            raise
+    child.wait()
+    return -signal.SIGKILL
+
+
+class Run:
+    """Where things are built, and the results so far."""
+
+    def __init__(self, build):
+        self.build = build
+        self.logs = build / "test-logs"
+        self.logs.mkdir(parents=True, exist_ok=True)
+        self.began = time.monotonic()
+        self.passed = 0
+        self.failures = []  # A name for each.
+        self.skipped = []  # (name, reason)
+        self.durations = []  # (seconds, name)
+
+    # ---- commands
+
+    def log_of(self, name):
+        return self.logs / (re.sub(r"\W+", "-", name) + ".log")
+
+    def start(self, name, words, env=None, shown=False):
+        with open(self.log_of(name), "wb") as log:
+            return subprocess.Popen([str(word) for word in words], cwd=ROOT, stdin=subprocess.DEVNULL,
+                                    stdout=None if shown else log, stderr=None if shown else subprocess.STDOUT,
+                                    env={**os.environ, **(env or {})}, start_new_session=True)
+
+    def finish(self, name, child):
+        began, used = time.monotonic(), processor_seconds()
+        status = wait(child)
+        if status not in VERDICTS:
+            print("\n".join(self.log_of(name).read_text(errors="replace").splitlines()[-LOG_LINES_SHOWN:]))
+        print(f"   {VERDICTS.get(status, f'failed ({status})')} in {time.monotonic() - began:.0f} s, "
+              f"{processor_seconds() - used:.0f} processor seconds", flush=True)
+        return status
+
+    def command(self, name, words, **how):
+        """Run a command from the root, and return its exit status. Its log is printed if it fails."""
+        print(f"== {name}", flush=True)
+        return self.finish(name, self.start(name, words, **how))
+
+    def step(self, name, words, **how):
+        """A command that later ones need, such as a build. It counts only if it fails."""
+        status = self.command(name, words, **how)
+        if status != 0:
+            self.count_status(name, status)
+        return status == 0
+
+    def check(self, name, words, **how):
+        """A command that counts as one test."""
+        began = time.monotonic()
+        self.count_status(name, self.command(name, words, **how))
+        self.durations.append((time.monotonic() - began, name))
+
+    @contextlib.contextmanager
+    def in_background(self, name, words):
+        """A check that gets the processor time that the body leaves, and is waited for after it."""
+        print(f"== {name}, in the background", flush=True)
+        child = self.start(name, ["nice", "-n", 19, *words])
+        with contextlib.suppress(OSError):  # Linux weighs sessions against each other by this, and niceness only within one.
+            pathlib.Path(f"/proc/{child.pid}/autogroup").write_text("19")
+        try:
+            yield
+        except BaseException:
+            os.killpg(child.pid, signal.SIGKILL)
+            child.wait()
+            raise
+        print(f"== {name}, the rest of it", flush=True)
+        self.count_status(name, self.finish(name, child))
+
+    # ---- results
+
+    def count(self, name, ok):
+        if ok:
+            self.passed += 1
+        else:
+            self.failures.append(name)
+
+    def count_status(self, name, status):
+        if status == SKIPPED:
+            self.skipped.append((name, self.log_of(name).read_text(errors="replace").strip()))
+        else:
+            self.count(name, status == 0)
+
+    def count_ctest(self, case):
+        """A suite of Check counts as the tests in it."""
+        name, output, ok = case.get("name"), case.findtext("system-out") or "", case.get("status") == "run"
+        skipped = case.find("skipped")
+        if skipped is not None and skipped.get("message", "").startswith("SKIP_RETURN_CODE"):
+            self.skipped.append((name, output.strip()))
+            return
+        checks, failures, errors = (sum(map(int, column)) for column in zip(*CHECKS.findall(output) or [(0, 0, 0)]))
+        self.passed += checks - failures - errors
+        self.failures += [name] * (failures + errors)
+        if checks == 0 or (not ok and failures + errors == 0):
+            self.count(name, ok)
+        self.durations.append((float(case.get("time", 0)), name))
+
+    def count_pytest(self, case):
+        name, skipped = f"{case.get('classname').removeprefix('tests.')}.{case.get('name')}", case.find("skipped")
+        if skipped is not None:
+            self.skipped.append((name, skipped.get("message", "")))
+            return
+        self.count(name, case.find("failure") is None and case.find("error") is None)
+        self.durations.append((float(case.get("time", 0)), name))
+
+    def suite(self, name, words, report_flag, count_case, **how):
+        """Run ctest or pytest, and count the cases of its JUnit report. An exit status that none of them explains fails too."""
+        report = self.log_of(name).with_suffix(".xml")
+        report.unlink(missing_ok=True)
+        failed_before = len(self.failures)
+        status = self.command(name, [*words, report_flag, report], **how)
+        for case in xml.parse(report).getroot().iter("testcase") if report.exists() else ():
+            count_case(case)
+        if status != 0 and len(self.failures) == failed_before:
+            self.count(name, False)
+
+    def summarize(self):
+        """Print the end of the run, and return its exit status."""
+        print("slowest tests:")
+        for seconds, name in sorted(self.durations, reverse=True)[:SLOWEST_SHOWN]:
+            print(f"{seconds:7.1f} s  {name}")
+        for name, reason in self.skipped:
+            print(f"skipped: {name}: {reason}")
+        for name in dict.fromkeys(self.failures):
+            print(f"FAILED: {name}")
+        print(f"took {time.monotonic() - self.began:.0f} s, {processor_seconds():.0f} processor seconds; logs are in {self.logs}")
+        print(f"{self.passed} passed, {len(self.failures)} failed")
+        return 0 if self.passed and not self.failures else 1
