@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdatomic.h>
 
-#include "proto/limits/api.h"
 #include "server/manager/core/visibility.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
@@ -141,6 +140,7 @@ TEST(a_deferred_write_is_committed_within_the_delay, .rows = 2)
 
 struct reader {
     struct server *server;
+    bool linearizable;
     int r;
     bool saw_web;
 };
@@ -168,7 +168,8 @@ static void *read_web(void *context)
     const struct core_door door = {.core = reader->server->core, .submit = note_submit};
     scope(txn_abort) struct txn *txn = NULL;
 
-    reader->r = read_latest(&door, reader->server->env, &txn);
+    reader->r =
+        (reader->linearizable ? read_linearizable : read_latest)(&door, reader->server->env, &txn);
     reader->saw_web = reader->r == 0 && shows_web(txn);
     return NULL;
 }
@@ -179,9 +180,9 @@ static bool reader_is_done(void)
 }
 
 /* Read on another thread, while the cores run for at most so long. */
-static struct reader read_within(struct server *server, uint64_t bound_ms)
+static struct reader read_within(struct server *server, bool linearizable, uint64_t bound_ms)
 {
-    struct reader reader = {.server = server};
+    struct reader reader = {.server = server, .linearizable = linearizable};
     pthread_t thread;
 
     is_submitted = is_handed_back = false;
@@ -193,35 +194,35 @@ static struct reader read_within(struct server *server, uint64_t bound_ms)
     return reader;
 }
 
-TEST(the_leader_catches_up_in_one_turn_without_its_followers)
+TEST(a_manager_catches_up_in_one_turn_without_the_others, .rows = 2)
 {
-    struct server *server = leader();
+    struct server *server = _i ? follower() : leader();
 
     register_web(server, 128);
     server->cut = true;
-    ck_assert(read_within(server, 1).saw_web);
+    ck_assert(read_within(server, false, 1).saw_web);
     server->cut = false;
 }
 
-TEST(a_follower_catches_up_with_what_the_leader_answered)
+TEST(a_linearizable_read_at_a_follower_sees_what_the_leader_answered)
 {
     register_web(leader(), 128);
-    ck_assert(read_within(follower(), 100).saw_web);
+    ck_assert(read_within(follower(), true, 100).saw_web);
 }
 
-TEST(without_a_leader_the_wait_ends)
+TEST(without_a_leader_a_linearizable_read_ends_after_a_second)
 {
     struct server *server = follower();
 
     server->cut = true;
-    ck_assert_int_eq(read_within(server, LIMIT_API_TIMEOUT_MS + 200).r, -ETIMEDOUT);
+    ck_assert_int_eq(read_within(server, true, 1200).r, -EAGAIN);
     server->cut = false;
 }
 
 TEST(a_core_that_has_stopped_keeps_nobody_waiting)
 {
     core_stop(leader()->core);
-    ck_assert_int_eq(read_catch_up(&CORE_DOOR(leader()->core)), -ETIMEDOUT);
+    ck_assert_int_eq(read_catch_up(&CORE_DOOR(leader()->core)), -EAGAIN);
 }
 
 SUITE(.set_up = open_world, .tear_down = close_world);

@@ -42,9 +42,10 @@ struct call {
     /* Of an operation that polls, on the core's thread: has its client gone? May be NULL. */
     bool (*is_abandoned)(struct call *call);
     bool in_turn; /* A read for the core itself, which needs no commit to see what was applied. */
-    bool unconfirmed;  /* A read that a leader answers without asking whether it still leads. */
-    uint64_t wall_ms;  /* When it came, which may be after its turn has begun; 0: no matter. */
-    const void *owner; /* Who wants to hear of is_followed; NULL: nobody. */
+    bool local; /* A read of what this manager has applied: it waits for a commit, not a leader. */
+    unsigned timeout_ms; /* 0: LIMIT_API_TIMEOUT_MS. */
+    uint64_t wall_ms;    /* When it came, which may be after its turn has begun; 0: no matter. */
+    const void *owner;   /* Who wants to hear of is_followed; NULL: nobody. */
 
     /* Set by the core before done. */
     enum call_outcome outcome;

@@ -47,6 +47,16 @@ void calls_hand_back(struct core *core)
     }
 }
 
+static void read_locally(struct core *core, struct call *call)
+{
+    if (core->stopped || !core->raft) {
+        call_finish(core, call, CALL_NO_LEADER);
+        return;
+    }
+    call->index = raft_node_applied_index(core->raft);
+    reads_finish(core, call);
+}
+
 void calls_add(struct core *core, struct call *call)
 {
     call->asked = NULL;
@@ -57,9 +67,11 @@ void calls_add(struct core *core, struct call *call)
         return;
     }
     core->calls.count++;
-    call->deadline_ms = core->now_ms + LIMIT_API_TIMEOUT_MS;
+    call->deadline_ms = core->now_ms + (call->timeout_ms ?: LIMIT_API_TIMEOUT_MS);
     if (call->stale)
         call_finish(core, call, CALL_STALE);
+    else if (call->local)
+        read_locally(core, call);
     else if (core->stopped || core->calls.count > LIMIT_API_CALLS)
         call_finish(core, call, CALL_NO_LEADER);
     else
@@ -322,6 +334,8 @@ void calls_unanswer(struct core *core)
     list_each (link, &core->answered) {
         struct call *call = list_entry(link, struct call, link);
 
+        if (call->local) /* Its thread must not wait until the disk has space again. */
+            call->outcome = CALL_NO_LEADER;
         if (call->write || call->outcome != CALL_DONE || forward_is_remote(call))
             continue;
         list_remove(link);

@@ -8,12 +8,7 @@
 
 void reads_add(struct core *core, struct call *call)
 {
-    if (call->unconfirmed) {
-        call->index = raft_node_applied_index(core->raft);
-        reads_finish(core, call);
-    } else {
-        list_append(&core->calls.reading, &call->link);
-    }
+    list_append(&core->calls.reading, &call->link);
 }
 
 static int begin_round(struct core *core)

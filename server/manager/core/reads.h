@@ -6,7 +6,7 @@
 
 #include "server/manager/core/core_internal.h"
 
-/* Let this read wait for the next round, unless it needs no confirmation. */
+/* Let this read wait for the next round. */
 void reads_add(struct core *core, struct call *call);
 
 /* Begin a round if any wait, and finish what is confirmed and applied. */

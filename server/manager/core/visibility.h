@@ -7,8 +7,8 @@
  * env_read() in a manager. Reads of the API need neither wait: the core hands them back when all
  * that they must show is committed (call.h).
  *
- * A follower applies a write a moment after the leader has answered it. Until then read_stale()
- * misses it there, whatever the table.
+ * A follower applies a write a moment after the leader has answered it. Until then only
+ * read_linearizable() sees it there, whatever the table.
  */
 #pragma once
 
@@ -21,11 +21,17 @@ static inline int read_stale(struct env *env, struct txn **out)
     return env_read(env, out);
 }
 
+/* The functions below block. Call them without an open transaction, and not on the core's thread.
+ */
+
+/* Wait until the tables show every write that this manager has applied, and so all that it has
+ * answered. That takes one turn of the core and at most one commit, with or without a leader.
+ * -EAGAIN: the disk is full, or the core has stopped. */
+int read_catch_up(const struct core_door *door);
+
 /* read_catch_up(), then begin a read transaction. */
 int read_latest(const struct core_door *door, struct env *env, struct txn **out);
 
-/* Block until this manager's tables show every write that was answered so far. The leader needs a
- * turn and at most one commit for that; a follower asks the leader first. -ETIMEDOUT: no leader
- * answered within LIMIT_API_TIMEOUT_MS, or the core has stopped. Call it without an open
- * transaction, and not on the core's thread. */
-int read_catch_up(const struct core_door *door);
+/* Begin a read transaction that shows every write that any manager has answered. This asks the
+ * leader, so it is not for threads that run an event loop. -EAGAIN: no answer within a second. */
+int read_linearizable(const struct core_door *door, struct env *env, struct txn **out);

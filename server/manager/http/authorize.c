@@ -396,8 +396,8 @@ Command__Problem *authorize(struct exchange *exchange, const Sts__Session *sessi
     problem_free(problem);
     if (read_catch_up(&exchange->api->config.door) < 0)
         return problem_new(COMMAND__ERROR_CODE__ERROR_SERVER,
-                           "No leader is known to this manager, so it cannot check the caller's "
-                           "permissions: " NOTHING_DONE ". Try again.");
+                           "This manager is stopping, or its disk is full, so it cannot check the "
+                           "caller's permissions: " NOTHING_DONE ". Try again.");
     return judge_call(exchange, session, request, false, &was_stale);
 }
 

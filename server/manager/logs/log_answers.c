@@ -310,7 +310,7 @@ static int find_group(const struct log_keeper *keeper, const ProtobufCMessage *r
     if (r == 0)
         r = table_log_group(txn, name, out);
     txn_abort(steal(txn));
-    if (r == TABLE_ABSENT && read_latest(&CORE_DOOR(keeper->core), keeper->env, &txn) == 0)
+    if (r == TABLE_ABSENT && read_linearizable(&CORE_DOOR(keeper->core), keeper->env, &txn) == 0)
         r = table_log_group(txn, name, out);
     return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }

@@ -215,8 +215,8 @@ int task_caller_find(const struct core_door *door, struct env *env,
         return err_up(r);
     txn_abort(steal(*out_txn));
     door->status(door->core, &status);
-    if (!status.ready) /* Waiting for a leader would hold up the calls of all workers. */
-        return err_new(-ETIMEDOUT);
+    if (!status.ready) /* A follower may be behind. */
+        return err_new(-EAGAIN);
     r = read_latest(door, env, out_txn);
     return r < 0 ? err_up(r) : find_own_task(*out_txn, caller, out_task);
 }

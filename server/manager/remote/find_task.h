@@ -30,7 +30,7 @@ struct task_caller {
 /* Begin a read transaction and find the task in it. A worker is told to start a task before that is
  * committed, so this waits for the commit if it finds none. Sets *out_txn, which the caller ends,
  * on failure too. The caller frees *out_task. TABLE_ABSENT: the worker has no such task in this
- * session. -ETIMEDOUT: none was found, but only a leader could be sure. */
+ * session. -EAGAIN: none was found, but only a leader could be sure. */
 int task_caller_find(const struct core_door *door, struct env *env,
                      const struct task_caller *caller, struct txn **out_txn,
                      State__Task **out_task);

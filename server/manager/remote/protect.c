@@ -170,8 +170,10 @@ static void answer(struct ask_protect *protect, struct grpc_call *call,
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    int r = task_caller_find(&CORE_DOOR(protect->core), protect->env, &caller, &txn, &task);
+    int r = asked->change ? 0 : read_catch_up(&CORE_DOOR(protect->core)); /* Its last change. */
 
+    if (r == 0)
+        r = task_caller_find(&CORE_DOOR(protect->core), protect->env, &caller, &txn, &task);
     if (r == 0)
         r = table_task_status(txn, task->seq, &status);
     if (r == 0)

@@ -57,7 +57,7 @@ static void begin_session(struct remote_broker *asks, struct ask_wire *wire)
     if (read_catch_up(&CORE_DOOR(asks->config.core)) == 0)
         remote_sessions_begin(asks->sessions, wire, uv_now(asks->loop));
     else
-        ask_refuse(wire, "no manager leads at the moment: try again");
+        ask_refuse(wire, "this manager is stopping, or its disk is full: try again");
 }
 
 /* Another manager's operator asks: that manager took this one for the leader. */

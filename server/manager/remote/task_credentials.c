@@ -149,7 +149,7 @@ static void answer(const struct core_door *door, struct env *env, struct grpc_ca
     }
     if (r == 0)
         r = issue(&asker, call);
-    if (r == -ETIMEDOUT) {
+    if (r == -EAGAIN) {
         grpc_fail(call, GRPC_UNAVAILABLE, "this manager cannot look up the task now");
     } else if (r < 0) {
         log_error("api.credentials_failed task=%s error=\"%s\" trace=\"%s\"", asked->task_id,
