@@ -82,7 +82,7 @@ class Run:
         """A command that later ones need, such as a build. It counts only if it fails."""
         status = self.command(name, words, **how)
         if status != 0:
-            self.count_status(name, status)
+            self.count(name, False)
         return status == 0
 
     def check(self, name, words, **how):
