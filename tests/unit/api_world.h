@@ -23,8 +23,9 @@
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/manager/http/http_server.h"
+#include "tests/unit/cases.h"
 
-enum { PATIENCE_S = 20, WORLD_WORKERS = 3, NO_OUTCOME = -1 };
+enum { WORLD_WORKERS = 3, NO_OUTCOME = -1 };
 
 #define HEX32 "0123456789abcdef0123456789abcdef"
 #define AUTHORIZATION                                                                              \
@@ -263,7 +264,7 @@ static inline void world_await(const int *counter, int least)
     struct timespec until;
 
     clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += PATIENCE_S;
+    until.tv_sec += HANG_S;
     pthread_mutex_lock(&world.lock);
     while (*counter < least)
         ck_assert_int_eq(pthread_cond_timedwait(&world.changed, &world.lock, &until), 0);
@@ -344,7 +345,7 @@ static int dial(void)
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
                              .sin_port = htons(api_port(world.api))};
-    struct timeval patience = {.tv_sec = PATIENCE_S};
+    struct timeval patience = {.tv_sec = HANG_S};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     ck_assert_int_ge(fd, 0);

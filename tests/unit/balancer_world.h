@@ -377,12 +377,12 @@ static inline unsigned who_answers(unsigned port)
     return body ? (unsigned)strtoul(body + 4, NULL, 10) : 0;
 }
 
-/* Ask until this is in the answer, a few seconds at most. */
+/* Ask until this is in the answer. */
 static inline void until_says(unsigned port, const char *text)
 {
-    enum { TRIES = 500, PAUSE_US = 10000 };
+    enum { PAUSE_US = 10000, LOOKS = HANG_MS * 1000 / PAUSE_US };
 
-    for (int i = 0; i < TRIES; i++) {
+    for (int i = 0; i < LOOKS; i++) {
         if (strstr(ask(port, "/"), text))
             return;
         uv_run(&loop, UV_RUN_NOWAIT);
@@ -417,9 +417,9 @@ static inline void master_told(void *context, int r, const char *text)
 /* Another than this. It answers nobody while it starts a worker. */
 static inline pid_t find_master(pid_t than)
 {
-    enum { TRIES = 500, PAUSE_US = 10000 };
+    enum { PAUSE_US = 10000, LOOKS = HANG_MS * 1000 / PAUSE_US };
 
-    for (int i = 0; i < TRIES; i++) {
+    for (int i = 0; i < LOOKS; i++) {
         master = -1;
         master_ask(&loop, scratch, "show proc", master_told, NULL);
         loop_until(master >= 0);

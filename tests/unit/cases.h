@@ -49,6 +49,13 @@ struct unit_case {
 
 enum { NO_TIMEOUT = -1 };
 
+/* The limit of every wait for something that has to come, and of every timeout that is not meant
+ * to expire. It is against hanging only, and below Check's, so that a failure names its line. */
+enum { HANG_S = 60, HANG_MS = HANG_S * 1000 };
+
+/* For a time that must not end while a test runs, and so cannot satisfy a wait by ending. */
+enum { NEVER_S = 10 * HANG_S, NEVER_MS = NEVER_S * 1000 };
+
 void unit_test_register(struct unit_test *test);
 void unit_case_register(struct unit_case *unit_case);
 

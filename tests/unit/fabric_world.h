@@ -19,7 +19,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/free_port.h"
 
-enum { BOUND_MS = 10000, A_WHILE_MS = 60, PEERS = 2 };
+enum { A_WHILE_MS = 60, PEERS = 2 };
 
 static struct layout *layout;
 static struct faults *faults;
@@ -40,7 +40,7 @@ static inline uint64_t now_ms(void)
 /* Wait until the condition holds; fail after the bound. */
 #define until(condition)                                                                           \
     do {                                                                                           \
-        uint64_t end_ = now_ms() + BOUND_MS;                                                       \
+        uint64_t end_ = now_ms() + HANG_MS;                                                        \
         while (!(condition)) {                                                                     \
             ck_assert_msg(now_ms() < end_, "never: %s", #condition);                               \
             rest();                                                                                \
@@ -85,7 +85,7 @@ static inline int call_from(struct in_addr from, size_t manager)
     ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
     ck_assert_int_eq(bind(fd, (struct sockaddr *)&source, sizeof source), 0);
     ck_assert(connect(fd, (struct sockaddr *)&face, sizeof face) == 0 || errno == EINPROGRESS);
-    ck_assert_int_eq(poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, BOUND_MS), 1);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, HANG_MS), 1);
     return fd;
 }
 

@@ -78,7 +78,7 @@ static inline void serve(uint64_t keepalive_ms)
 static inline void dial(uint64_t keepalive_ms)
 {
     struct grpc_client_config config = {.to = here,
-                                        .connect_timeout_ms = 5000,
+                                        .connect_timeout_ms = HANG_MS,
                                         .keepalive_ms = keepalive_ms,
                                         .closed = on_client_closed,
                                         .context = &client};
@@ -150,7 +150,7 @@ static inline void expect(const char *path, struct bytes message, enum grpc_stat
 {
     struct outcome outcome = {0};
 
-    call(path, message, 8000, &outcome);
+    call(path, message, HANG_MS, &outcome);
     loop_until(outcome.done);
     ck_assert_int_eq(outcome.status, status);
     ck_assert_str_eq(outcome.text, why);

@@ -6,7 +6,9 @@
 #include <check.h>
 #include <uv.h>
 
-enum { LOOP_STEP_MS = 20, LOOP_STEPS_MAX = 500 };
+#include "tests/unit/cases.h"
+
+enum { LOOP_STEP_MS = 20, LOOP_STEPS_MAX = HANG_MS / LOOP_STEP_MS };
 
 static uv_loop_t loop;
 static uv_timer_t loop_step; /* A change made just before the loop blocks is seen this soon. */
@@ -32,7 +34,7 @@ static void loop_tear_down(void)
     ck_assert_int_eq(uv_loop_close(&loop), 0);
 }
 
-/* Run until the condition holds; the test fails if that takes ten seconds. */
+/* Run until the condition holds; the test fails if that takes HANG_MS. */
 #define loop_until(condition)                                                                      \
     do {                                                                                           \
         loop_steps = 0;                                                                            \

@@ -39,8 +39,6 @@
 #define NONE   ECS__NETWORK_MODE__VALUE__none
 
 enum {
-    WAIT_MS = 20000,
-    PATIENCE_S = 20, /* For an answer that has to come, however busy the machine is. */
     REPLY_MAX = 64,
     CONTAINERS_MAX = 2,
 };
@@ -321,7 +319,7 @@ static inline int call_from_here(void *context)
 {
     struct call *call = context;
     struct sockaddr_storage to = socket_address(call->address, call->port);
-    struct timeval patience = {.tv_sec = call->in_vain ? 1 : PATIENCE_S};
+    struct timeval patience = {.tv_sec = call->in_vain ? 1 : HANG_S};
     scope(file_close) int fd = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ssize_t n;
 
@@ -356,7 +354,7 @@ static inline void dial(const Supervise__Network *from, struct call *call)
 static inline void run_script(const char *script, struct buffer *output)
 {
     const char *argv[] = {"sh", "-c", script, NULL};
-    struct program program = {.argv = argv, .timeout_ms = WAIT_MS};
+    struct program program = {.argv = argv, .timeout_ms = HANG_MS};
     char *problem = NULL;
     int r = program_run(&program, output, &problem);
 

@@ -22,10 +22,9 @@
 #include "server/worker/supervisor/fork_server.h"
 #include "server/worker/supervisor/process.h"
 #include "tests/unit/as_cais.h"
+#include "tests/unit/cases.h"
 
 #define TASK_ID "0123456789abcdef0123456789abcdef"
-
-enum { PATIENCE_MS = 20000 };
 
 /* In the environment of every process that a test starts: its own, so that tests that run side by
  * side do not end each other's. */
@@ -92,7 +91,7 @@ static inline void bench_kill_holder(void)
         return;
     if (task_dir_holder(bench.task) == holder)
         pidfd_send_signal(pidfd, SIGKILL, NULL, 0);
-    bench_is_ended(pidfd, PATIENCE_MS);
+    bench_is_ended(pidfd, HANG_MS);
     close(pidfd);
 }
 
@@ -133,7 +132,7 @@ static inline Supervise__Container *bench_container(const char *name, const char
 static inline Supervise__Container *bench_checked(const char *name, const char *script,
                                                   bool essential)
 {
-    Supervise__Container *container = bench_container(name, "sleep 60", essential, 60000);
+    Supervise__Container *container = bench_container(name, "sleep 600", essential, NEVER_MS);
     Supervise__HealthCheck *check = mem_new(Supervise__HealthCheck);
 
     supervise__health_check__init(check);
@@ -142,7 +141,7 @@ static inline Supervise__Container *bench_checked(const char *name, const char *
     check->argv[check->n_argv++] = mem_string("-c");
     check->argv[check->n_argv++] = mem_string(script);
     check->interval_ms = 50;
-    check->timeout_ms = PATIENCE_MS;
+    check->timeout_ms = HANG_MS;
     check->retries = 2;
     container->health_check = check;
     return container;
@@ -194,7 +193,7 @@ static inline void bench_run_one(const char *script, uint32_t stop_timeout_ms)
 /* Wait until the state file says this or more. Gives the state. */
 static inline Supervise__State *bench_await(State__TaskState state)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
 
     for (;;) {
         struct pollfd waiting = {.fd = bench.agent, .events = POLLIN};
@@ -207,7 +206,7 @@ static inline Supervise__State *bench_await(State__TaskState state)
             supervise__state__free_unpacked(found, NULL);
         }
         ck_assert_msg(clock_steady_ms() < deadline, "the task did not get to state %d", state);
-        if (poll(&waiting, 1, PATIENCE_MS) == 1)
+        if (poll(&waiting, 1, HANG_MS) == 1)
             ck_assert_int_gt(recv(bench.agent, poke, sizeof poke, 0), 0);
     }
 }
@@ -215,7 +214,7 @@ static inline Supervise__State *bench_await(State__TaskState state)
 /* The text of a file in the task's directory, once it has any. Gives. */
 static inline char *bench_file(const char *name)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
     char path[256], text[4096];
 
     snprintf(path, sizeof path, "%s/%s", bench.task, name);
@@ -251,7 +250,7 @@ static inline void bench_await_gone(pid_t pid)
 
     if (pidfd < 0)
         return;
-    ck_assert_msg(bench_is_ended(pidfd, PATIENCE_MS), "process %d is still there", (int)pid);
+    ck_assert_msg(bench_is_ended(pidfd, HANG_MS), "process %d is still there", (int)pid);
     close(pidfd);
 }
 
@@ -260,6 +259,6 @@ static inline Supervise__State *bench_ended(void)
 {
     Supervise__State *state = bench_await(STATE__TASK_STATE__TASK_STOPPED);
 
-    ck_assert(bench_is_ended(bench.shim, PATIENCE_MS));
+    ck_assert(bench_is_ended(bench.shim, HANG_MS));
     return state;
 }

@@ -330,7 +330,7 @@ TEST(who_comes_when_all_places_are_taken_waits_for_one)
         send_request(fds[i], "GET /cais/status HTTP/1.1\r\n", "", 0);
     }
     for (int i = 0; i < (int)LIMIT_API_CONNECTIONS; i++)
-        ck_assert(is_answered(fds[i], PATIENCE_S * 1000));
+        ck_assert(is_answered(fds[i], HANG_MS));
     for (int i = LIMIT_API_CONNECTIONS; i < TOO_MANY; i++)
         answered += is_answered(fds[i], 0);
     ck_assert_int_eq(answered, 0);

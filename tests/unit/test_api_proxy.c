@@ -147,7 +147,7 @@ static void worker_open(void)
 {
     Supervise__Credentials kept = SUPERVISE__CREDENTIALS__INIT;
     const struct enrolment_config config = {.worker_id = PKI_WORKER, .kept = &kept, .keep = keep};
-    struct manager_link_config dial = {.connect_timeout_ms = 8000};
+    struct manager_link_config dial = {.connect_timeout_ms = HANG_MS};
     struct node_files node;
 
     node_files_init(&node, &pki, grant_of("one", IDENTITY_WORKER, 0));

@@ -53,7 +53,7 @@ static char *run(const char *const argv[])
 {
     static struct buffer said;
     char *problem = NULL;
-    const struct program program = {.argv = argv, .timeout_ms = 10000};
+    const struct program program = {.argv = argv, .timeout_ms = HANG_MS};
 
     buffer_clear(&said);
     ck_assert_msg(program_run(&program, &said, &problem) == 0, "%s", problem);

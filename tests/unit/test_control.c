@@ -72,7 +72,7 @@ static void ask_from_child(const char *question, const char *expected)
         json_t *json = json_loads(question, 0, NULL);
         json_t *answer = NULL;
         json_t *wanted = json_loads(expected, 0, NULL);
-        int r = control_ask(dir, json, 5000, &answer);
+        int r = control_ask(dir, json, HANG_MS, &answer);
 
         _exit(r < 0 ? -r : r > 0 ? 99 : json_equal(answer, wanted) ? 0 : 98);
     }

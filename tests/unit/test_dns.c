@@ -287,7 +287,7 @@ static int reach(const struct dns_server *server, int kind)
     struct sockaddr_in at = {.sin_family = AF_INET,
                              .sin_port = htons(dns_server_port(server)),
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    struct timeval bound = {.tv_sec = 10};
+    struct timeval bound = {.tv_sec = HANG_S};
     int fd = socket(AF_INET, kind | SOCK_CLOEXEC, 0);
 
     ck_assert_int_ge(fd, 0);

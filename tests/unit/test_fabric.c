@@ -21,7 +21,7 @@ TEST(bytes_pass_while_the_daemon_waits_for_something)
 {
     pair("m1");
     say(caller, "hello");
-    ck_assert_int_eq(poll(&(struct pollfd){.fd = callee, .events = POLLIN}, 1, BOUND_MS), 1);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = callee, .events = POLLIN}, 1, HANG_MS), 1);
 }
 
 TEST(a_stranger_is_refused)

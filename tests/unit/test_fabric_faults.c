@@ -134,7 +134,7 @@ TEST(a_slow_line_delays_and_keeps_the_order)
 TEST(a_slow_line_is_slow_one_way)
 {
     pair("m1");
-    slow("m1", "m2", 60 * 1000, 0);
+    slow("m1", "m2", NEVER_MS, 0);
     say(callee, "quick");
     hear(caller, "quick");
     say(caller, "slow");
@@ -212,7 +212,7 @@ TEST(a_slow_line_holds_so_much_and_no_more)
     size_t total;
 
     pair("m1");
-    slow("m1", "m2", 60 * 1000, 0);
+    slow("m1", "m2", NEVER_MS, 0);
     total = fill(caller);
     ck_assert_uint_lt(total, 64 << 20);
     heal(); /* What is under way keeps its time; nothing more to see here. */

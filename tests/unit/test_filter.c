@@ -80,7 +80,7 @@ static void must_hear(int fd)
 {
     char byte;
 
-    ck_assert(becomes(fd, POLLIN, WAIT_MS));
+    ck_assert(becomes(fd, POLLIN, HANG_MS));
     ck_assert_int_eq(read(fd, &byte, 1), 1);
 }
 

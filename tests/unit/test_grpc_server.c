@@ -139,7 +139,7 @@ TEST(a_held_call_is_answered_when_its_time_comes)
 {
     struct outcome outcome = {0};
 
-    call("/test.Echo/Hold", text("x"), 8000, &outcome);
+    call("/test.Echo/Hold", text("x"), HANG_MS, &outcome);
     loop_until(echo.held_count == 1);
     ck_assert(!grpc_call_is_gone(echo.held[0]));
     expect("/test.Echo/Echo", text("others pass"), GRPC_OK, "", text("others pass"));

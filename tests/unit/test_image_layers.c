@@ -340,7 +340,7 @@ static void clear_up(void)
     size_t count;
 
     ck_assert_int_eq(image_store_open(world, &store), 0);
-    for (int i = 0; i < 1000 && (world_count("images/making") || store_count() > 1); i++) {
+    for (int i = 0; i < HANG_MS / 5 && (world_count("images/making") || store_count() > 1); i++) {
         poll(NULL, 0, 5);
         ck_assert_int_eq(image_sweep(&store), 0);
         ck_assert_int_eq(image_collect(&store, true, &count), 0);

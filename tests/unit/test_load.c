@@ -17,7 +17,7 @@
 #include "server/lab/rehearsal/survey.h"
 #include "tests/unit/cases.h"
 
-enum { REQUESTS = 6, LONG_MS = 20 * 1000, SHORT_MS = 300, HELD_MS = 400 };
+enum { REQUESTS = 6, SHORT_MS = 300, HELD_MS = 400 };
 
 struct places {
     struct sockaddr_in at[2];
@@ -68,7 +68,7 @@ static struct tally_sum measure(struct places *places, int listener, const char 
     struct load *load;
 
     ck_assert_int_eq(load_open(&options, &load), 0);
-    load_follow(load, &(struct load_plan){200, answer ? LONG_MS : 100, "/x"});
+    load_follow(load, &(struct load_plan){200, answer ? HANG_MS : 100, "/x"});
     while (span.until_us == UINT64_MAX || !load_is_settled(load, span.until_us)) {
         if (poll(&ready, 1, 5) > 0)
             answer_one(listener, answer);
@@ -155,7 +155,7 @@ TEST(a_request_keeps_its_path_when_the_plan_ends)
     struct tally tally;
 
     ck_assert_int_eq(load_open(&options, &ending.load), 0);
-    load_follow(ending.load, &(struct load_plan){1, LONG_MS, "/x"});
+    load_follow(ending.load, &(struct load_plan){1, HANG_MS, "/x"});
     answer_one(listener, OK "\r\n");
     load_close(ending.load, &tally);
     tally_fini(&tally);
@@ -193,7 +193,7 @@ TEST(a_plan_has_the_requests_from_its_beginning_to_its_end, .rows = 2)
     struct tally tally;
     uint64_t ended_us;
 
-    load_follow(load, &(struct load_plan){200, LONG_MS, "/x"});
+    load_follow(load, &(struct load_plan){200, HANG_MS, "/x"});
     if (_i > 0) /* Else the end comes before the load's thread has seen the plan. */
         uv_sleep(33);
     tally = end(load, &ended_us);
@@ -219,7 +219,7 @@ TEST(a_request_that_was_held_up_has_its_whole_timeout)
     uint64_t ended_us;
 
     load_follow(load, &(struct load_plan){1, SHORT_MS, "/x"});
-    ck_assert_int_eq(poll(&listener, 1, LONG_MS), 1);
+    ck_assert_int_eq(poll(&listener, 1, HANG_MS), 1);
     tally = end(load, &ended_us);
     ck_assert_uint_ge(tally.requests[0].late_ms, HELD_MS);
     ck_assert_uint_ge(tally.requests[0].took_us / 1000, HELD_MS + SHORT_MS);
@@ -245,7 +245,7 @@ TEST(an_answer_may_have_any_length, .rows = ROWS(bodies))
     uint64_t ended_us;
 
     _Static_assert(48 << 20 > ANSWER_BODY_MAX, "no such body is kept");
-    load_follow(load, &(struct load_plan){1, LONG_MS, "/x"});
+    load_follow(load, &(struct load_plan){1, HANG_MS, "/x"});
     fd = accept(listener, NULL, NULL);
     close(listener);
     ck_assert_int_gt(read(fd, block, 1 << 20), 0);
@@ -310,7 +310,7 @@ TEST(a_survey_goes_by_the_final_status, .rows = ROWS(rows))
     surveyed = add_place(&places, true);
     snprintf(address, sizeof address, "127.0.0.1:%u", ntohs(places.at[0].sin_port));
     ck_assert_int_eq(uv_thread_create(&server, answer_as_in_row, &answer), 0);
-    survey(&question, 1, LONG_MS);
+    survey(&question, 1, HANG_MS);
     uv_thread_join(&server);
     ck_assert_int_eq(question.is_answered, answer && strstr(answer, OK));
     close(surveyed);

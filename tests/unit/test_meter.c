@@ -64,7 +64,7 @@ static void open_link(void)
         .managers = managers,
         .addresses = &address,
         .manager_count = 1,
-        .connect_timeout_ms = 5000,
+        .connect_timeout_ms = HANG_MS,
     };
 
     ck_assert_int_eq(address_parse("127.0.0.1:0", &config.source, NULL), 0);

@@ -111,8 +111,7 @@ TEST(a_port_that_is_taken_is_refused_by_name)
 /* What the sender of datagrams hears, from the same port all the time; "" in good time. */
 static void ck_assert_echo(int sender, const char *expected)
 {
-    struct timeval patience = {.tv_sec = *expected ? PATIENCE_S : 0,
-                               .tv_usec = *expected ? 0 : 200000};
+    struct timeval patience = {.tv_sec = *expected ? HANG_S : 0, .tv_usec = *expected ? 0 : 200000};
     char text[REPLY_MAX] = "";
 
     setsockopt(sender, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);

@@ -88,7 +88,7 @@ static const struct {
 TEST(an_address_of_the_pool_is_the_task_s_in_both_directions, .rows = ROWS(pools))
 {
     const char *address = pools[_i].address;
-    scope(text_free) char *ping = mem_format(OUTSIDE "busybox ping -c 1 -W 20 %s", address);
+    scope(text_free) char *ping = mem_format(OUTSIDE "busybox ping -c 1 -W %d %s", HANG_S, address);
     Supervise__Network *task;
 
     open_with(address, NULL);

@@ -80,7 +80,7 @@ static int exchange(void *context)
 {
     struct datagram *datagram = context;
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(datagram->port)};
-    struct timeval patience = {.tv_sec = PATIENCE_S};
+    struct timeval patience = {.tv_sec = HANG_S};
     scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
     inet_pton(AF_INET, datagram->address, &to.sin_addr);

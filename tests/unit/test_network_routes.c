@@ -238,7 +238,7 @@ static int dial_neighbour(void *context)
 
 TEST(a_call_from_before_the_peer_was_known_does_not_pass_as_the_machine)
 {
-    const struct timeval patience = {.tv_sec = PATIENCE_S};
+    const struct timeval patience = {.tv_sec = HANG_S};
     const Network__Peer *own = grant();
     const struct task_needs wish = task(1);
     Supervise__Network *caller = must_up(&wish);

@@ -16,7 +16,7 @@
 #include "tests/unit/cases.h"
 #include "tests/unit/two_spaces.h"
 
-enum { PATIENCE_MS = 20000, DELAY_US = 30000 };
+enum { DELAY_US = 30000 };
 
 static const struct packets_effect cut = {.loss_ppm = PACKETS_ALL_LOST};
 static const struct packets_effect for_an_hour = {.delay_us = 3600U * 1000 * 1000};
@@ -55,7 +55,7 @@ static uint32_t hear(int fd)
 {
     uint32_t number;
 
-    ck_assert(is_readable(fd, PATIENCE_MS));
+    ck_assert(is_readable(fd, HANG_MS));
     ck_assert_int_eq(recv(fd, &number, sizeof number, 0), sizeof number);
     return number;
 }
@@ -78,7 +78,7 @@ static uint64_t round_trip_us(struct pair pair)
 /* Wait until the lanes are done with so many packets. */
 static struct packets_counts counts_at(uint64_t total)
 {
-    for (int i = 0; i < PATIENCE_MS; i++) {
+    for (int i = 0; i < HANG_MS; i++) {
         struct packets_counts counts = packets_count(packets);
 
         if (counts.passed + counts.lost + counts.overflow >= total)

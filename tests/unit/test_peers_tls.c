@@ -175,7 +175,7 @@ static void say_join(void)
 static void dial(const struct tls_dial *tls)
 {
     struct stream_connect_config config = {
-        .to = &here, .timeout_ms = 5000, .tls = tls, .owner = owner_of(&near)};
+        .to = &here, .timeout_ms = HANG_MS, .tls = tls, .owner = owner_of(&near)};
 
     ck_assert_int_eq(stream_connect(&loop, &config, &near.stream), 0);
 }

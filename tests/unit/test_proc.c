@@ -11,7 +11,7 @@
 #include "server/lab/proc.h"
 #include "tests/unit/cases.h"
 
-enum { THREADS = 16, ROUNDS = 10, BALLAST = 16 << 20, PATIENCE_MS = 60 * 1000 };
+enum { THREADS = 16, ROUNDS = 10, BALLAST = 16 << 20 };
 
 static void *idle(void *unused)
 {
@@ -53,9 +53,9 @@ TEST(a_killed_process_has_given_up_its_locks, .rows = ROUNDS)
     ck_assert_int_eq(read(ends[0], &byte, 1), 1);
     ck_assert_int_eq(proc_identify(pid, &proc), 0);
 
-    ck_assert_int_eq(proc_kill(&proc, PATIENCE_MS), 0);
+    ck_assert_int_eq(proc_kill(&proc, HANG_MS), 0);
     ck_assert_int_eq(flock(file, LOCK_EX | LOCK_NB), 0);
-    ck_assert_int_eq(proc_kill(&proc, PATIENCE_MS), -ESRCH);
+    ck_assert_int_eq(proc_kill(&proc, HANG_MS), -ESRCH);
 
     ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
     close(ends[0]);

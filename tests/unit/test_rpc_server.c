@@ -18,7 +18,7 @@
 #define ID    PKI_WORKER
 #define OTHER "ffffffffffffffffffffffffffffffff"
 
-enum { SESSION = 7, TIMEOUT_MS = 8000 };
+enum { SESSION = 7 };
 
 /* A call and its end. */
 struct remote_listener {
@@ -114,8 +114,8 @@ static void core_up(void)
         .env = env,
         .election_ms = 50,
         .raft_heartbeat_ms = 10,
-        .worker_heartbeat_ms = 60000, /* A Pull without news outlasts every test. */
-        .worker_lost_ms = 120000,
+        .worker_heartbeat_ms = NEVER_MS, /* A Pull without news outlasts every test. */
+        .worker_lost_ms = 2 * NEVER_MS,
         .seed = 1,
         .send = send_nowhere,
         .push = push,
@@ -166,7 +166,7 @@ static void dial(struct tls_identity *identity)
 {
     uint8_t digest[IDENTITY_DIGEST_BYTES];
     const struct tls_dial tls = {.protocol = TLS_RPC, .identity = identity, .authority = digest};
-    const struct grpc_client_config to = {.to = here, .connect_timeout_ms = 5000, .tls = &tls};
+    const struct grpc_client_config to = {.to = here, .connect_timeout_ms = HANG_MS, .tls = &tls};
 
     ck_assert_int_eq(identity_pem_digest(bytes_of(&pki.ca), digest), 0);
     if (client)
@@ -237,7 +237,7 @@ static void call(struct remote_listener *out, const char *path, struct bytes mes
 {
     buffer_fini(&out->reply);
     *out = (struct remote_listener){0};
-    grpc_client_call(client, path, message, TIMEOUT_MS, called, out);
+    grpc_client_call(client, path, message, HANG_MS, called, out);
 }
 
 static void call_with(struct remote_listener *out, const char *path, const void *message)

@@ -57,7 +57,7 @@ static void tear_down(void)
 static Ecs__RegisterTaskDefinitionRequest *shell(const char *more, const char *script)
 {
     char *text = mem_format("{'family':'web','containerDefinitions':[{'name':'web','image':'x',"
-                            "'stopTimeout':20,'environment':[{'name':'BENCH','value':'%s'}],"
+                            "'stopTimeout':120,'environment':[{'name':'BENCH','value':'%s'}],"
                             "%s'command':['/bin/sh','-c','%s']}]}",
                             bench_mark_value(), more, script);
     Ecs__RegisterTaskDefinitionRequest *definition = bench_definition(text);
@@ -125,7 +125,7 @@ TEST(a_task_runs_is_stopped_and_forgotten_but_for_its_logs)
 {
     Command__TaskReport *report;
 
-    start("", "echo hello; exec sleep 60");
+    start("", "echo hello; exec sleep 600");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
     ck_assert_str_eq(report->task_id, id);
     ck_assert_uint_gt(report->started_ms, 0);
@@ -262,7 +262,7 @@ TEST(a_task_that_does_not_listen_is_running_after_a_while)
     Command__TaskReport *report;
     uint64_t began = clock_steady_ms();
 
-    start("'portMappings':[{'containerPort':80}],", "exec sleep 60");
+    start("'portMappings':[{'containerPort':80}],", "exec sleep 600");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
     ck_assert_uint_ge(clock_steady_ms() - began, PORTS_PATIENCE_MS);
     report_free(report);
@@ -290,7 +290,7 @@ TEST(another_agent_adopts_a_running_task)
 {
     Command__TaskReport *before, *after;
 
-    start("", "exec sleep 60");
+    start("", "exec sleep 600");
     before = await(STATE__TASK_STATE__TASK_RUNNING);
     restart_agent();
     ck_assert_int_eq(runtime->ops->adopt(runtime, id, before), 0);
@@ -351,7 +351,7 @@ TEST(a_killed_supervisor_is_noticed_and_cleared_away)
     Command__TaskReport *report;
     pid_t left;
 
-    start("", "setsid sleep 60 & echo $! >left; exec sleep 60");
+    start("", "setsid sleep 600 & echo $! >left; exec sleep 600");
     report_free(await(STATE__TASK_STATE__TASK_RUNNING));
     left = bench_pid("work/left");
     ck_assert_int_eq(kill(task_dir_holder(bench.task), SIGKILL), 0);
@@ -365,7 +365,7 @@ TEST(a_supervisor_killed_while_there_was_no_agent_is_noticed_too)
     Command__TaskReport *report;
     pid_t shim;
 
-    start("", "exec sleep 60");
+    start("", "exec sleep 600");
     report = await(STATE__TASK_STATE__TASK_RUNNING);
     shim = task_dir_holder(bench.task);
     runtime->ops->close(runtime);
@@ -382,7 +382,7 @@ TEST(a_task_nobody_knows_is_stopped_and_removed)
 {
     pid_t shim;
 
-    start("", "exec sleep 60");
+    start("", "exec sleep 600");
     report_free(await(STATE__TASK_STATE__TASK_RUNNING));
     shim = task_dir_holder(bench.task);
     restart_agent();

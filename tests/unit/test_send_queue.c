@@ -13,7 +13,6 @@
 enum {
     MESSAGE_BYTES = 1001, /* So that the socket's buffer ends within one. */
     MANY = 2000,          /* Far more than that buffer holds. */
-    PATIENCE_MS = 20000,
 };
 
 static char dir[64];
@@ -86,7 +85,7 @@ static void turn(void)
 /* Read a message as the listener, and return its number. */
 static unsigned receive(void)
 {
-    uint64_t until_ms = clock_steady_ms() + PATIENCE_MS;
+    uint64_t until_ms = clock_steady_ms() + HANG_MS;
     char message[MESSAGE_BYTES];
 
     for (size_t len = 0; len < sizeof message;) {

@@ -102,7 +102,7 @@ TEST(a_stop_lets_the_container_finish)
 {
     Supervise__State *state;
 
-    bench_run_one("trap 'exit 5' TERM; echo ready; while :; do sleep 0.05; done", 60000);
+    bench_run_one("trap 'exit 5' TERM; echo ready; while :; do sleep 0.05; done", NEVER_MS);
     free(bench_file("main.stdout.log"));
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     state = bench_ended();
@@ -132,7 +132,7 @@ TEST(a_stop_before_the_supervisor_listens_is_not_lost)
 {
     Supervise__State *state;
 
-    bench_run_one("sleep 60", 60000);
+    bench_run_one("sleep 600", NEVER_MS);
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     state = bench_ended();
     ck_assert_int_eq(state->report->stop_code, STATE__STOP_CODE__STOP_NONE);
@@ -157,8 +157,8 @@ TEST(descendants_in_sessions_of_their_own_are_killed_too)
 TEST(an_essential_container_takes_the_others_with_it)
 {
     Supervise__Container *containers[] = {
-        bench_container("web", "sleep 60", true, 60000),
-        bench_container("brief", "exit 7", true, 60000),
+        bench_container("web", "sleep 600", true, NEVER_MS),
+        bench_container("brief", "exit 7", true, NEVER_MS),
     };
     Supervise__State *state;
 
@@ -337,10 +337,10 @@ TEST(a_container_gets_what_its_spec_says_and_nothing_else)
 #ifndef __SANITIZE_ADDRESS__
 TEST(a_supervisor_at_rest_is_small)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
     unsigned long kib;
 
-    bench_run_one("sleep 60", 60000);
+    bench_run_one("sleep 600", NEVER_MS);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
     while ((kib = memory_kib(task_dir_holder(bench.task), "Rss")) > 1024) {
         ck_assert_msg(clock_steady_ms() < deadline, "it has %lu KiB", kib);
@@ -355,12 +355,12 @@ TEST(a_second_supervisor_of_a_task_does_nothing)
     int second;
     pid_t holder;
 
-    bench_run_one("sleep 60", 60000);
+    bench_run_one("sleep 600", NEVER_MS);
     state = bench_await(STATE__TASK_STATE__TASK_RUNNING);
     holder = task_dir_holder(bench.task);
     ck_assert_int_eq(holder, (pid_t)state->pid);
     second = bench_start();
-    ck_assert(bench_is_ended(second, PATIENCE_MS));
+    ck_assert(bench_is_ended(second, HANG_MS));
     close(second);
     ck_assert_int_eq(task_dir_holder(bench.task), holder);
     supervise__state__free_unpacked(state, NULL);
@@ -372,13 +372,13 @@ TEST(a_fork_server_that_does_not_answer_is_replaced_and_its_supervisors_run_on, 
     pid_t server, holder;
     int second;
 
-    bench_run_one("sleep 60", 60000);
+    bench_run_one("sleep 600", NEVER_MS);
     supervise__state__free_unpacked(bench_await(STATE__TASK_STATE__TASK_RUNNING), NULL);
     holder = task_dir_holder(bench.task);
     ck_assert_int_eq(process_parent(holder, &server), 0);
     ck_assert_int_eq(kill(server, signals[_i]), 0);
     second = bench_start();
-    ck_assert(bench_is_ended(second, PATIENCE_MS)); /* The first one is at it. */
+    ck_assert(bench_is_ended(second, HANG_MS)); /* The first one is at it. */
     close(second);
     ck_assert_int_eq(task_dir_holder(bench.task), holder);
     kill(server, SIGKILL);
@@ -392,7 +392,7 @@ TEST(a_task_that_is_over_is_not_run_again)
     bench_run_one("echo once", 1000);
     supervise__state__free_unpacked(bench_ended(), NULL);
     second = bench_start();
-    ck_assert(bench_is_ended(second, PATIENCE_MS));
+    ck_assert(bench_is_ended(second, HANG_MS));
     close(second);
     log = bench_file("main.stdout.log");
     ck_assert_str_eq(log, "once\n");
@@ -404,7 +404,7 @@ TEST(a_killed_supervisor_takes_its_containers_with_it)
     Supervise__State *state;
     pid_t container;
 
-    bench_run_one("echo $$ >pid; while :; do sleep 0.05; done", 60000);
+    bench_run_one("echo $$ >pid; while :; do sleep 0.05; done", NEVER_MS);
     state = bench_await(STATE__TASK_STATE__TASK_RUNNING);
     container = bench_pid("work/pid");
     ck_assert_int_eq(strtol(state->report->containers[0]->runtime_id, NULL, 10), container);
@@ -423,7 +423,7 @@ TEST(a_mark_in_the_environment_finds_what_a_killed_supervisor_left)
                   1000);
     left = bench_pid("work/left");
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGKILL, NULL, 0), 0);
-    ck_assert(bench_is_ended(bench.shim, PATIENCE_MS));
+    ck_assert(bench_is_ended(bench.shim, HANG_MS));
     ck_assert_uint_ge(process_kill_marked(bench_mark), 1);
     bench_await_gone(left);
     ck_assert_uint_eq(process_kill_marked("BENCH=no such task"), 0);
@@ -434,7 +434,7 @@ TEST(a_shim_without_a_spec_says_so_and_fails)
     char path[256];
 
     bench.shim = bench_start();
-    ck_assert(bench_is_ended(bench.shim, PATIENCE_MS));
+    ck_assert(bench_is_ended(bench.shim, HANG_MS));
     snprintf(path, sizeof path, "%s/state", bench.task);
     ck_assert_int_eq(access(path, F_OK), -1);
     {

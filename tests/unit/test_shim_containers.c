@@ -100,7 +100,7 @@ TEST(one_waits_until_another_is_healthy)
     Supervise__State *state;
 
     run(spec_source(
-        "{'name':'db','image':'x','memory':32,'command':['sh','-c','sleep 0.3; >/up; sleep 60'],"
+        "{'name':'db','image':'x','memory':32,'command':['sh','-c','sleep 0.3; >/up; sleep 600'],"
         "'healthCheck':{'command':['CMD-SHELL','test -e /up'],'interval':5}},"
         "{'name':'web','image':'x','memory':32,'command':['sh','-c','exit 4'],"
         "'dependsOn':[{'containerName':'db','condition':'HEALTHY'}]}"));
@@ -152,7 +152,7 @@ static State__HealthState await_health(State__HealthState wanted)
 {
     State__HealthState health = STATE__HEALTH_STATE__HEALTH_NONE;
 
-    for (int i = 0; i < PATIENCE_MS / 20 && health != wanted; i++) {
+    for (int i = 0; i < HANG_MS / 20 && health != wanted; i++) {
         Supervise__State *state = bench_await(STATE__TASK_STATE__TASK_RUNNING);
 
         health = state->report->containers[0]->health;
@@ -173,7 +173,7 @@ TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS
         return;
     runtime = installed[_i];
     spec = spec_source(
-        "{'name':'main','image':'x','memory':32,'command':['sleep','60'],'healthCheck':"
+        "{'name':'main','image':'x','memory':32,'command':['sleep','600'],'healthCheck':"
         "{'command':['CMD-SHELL','for n in 1 2 3; do [ -e /$n ] || { >/$n; exit 0; }; done; "
         "setsid sleep 4711 & sleep 4711 || exit 1']}}");
     spec->containers[0]->health_check->interval_ms = 100;
@@ -197,8 +197,8 @@ TEST(a_child_that_is_killed_for_its_memory_is_told)
     scope(text_free) char *reason = mem_string("");
 
     run(spec_source("{'name':'main','image':'x','memory':16,'command':['sh','-c',"
-                    "'tail /dev/zero; sleep 60']}"));
-    for (int i = 0; i < PATIENCE_MS / 20 && !*reason; i++) {
+                    "'tail /dev/zero; sleep 600']}"));
+    for (int i = 0; i < HANG_MS / 20 && !*reason; i++) {
         Supervise__State *state = bench_await(STATE__TASK_STATE__TASK_RUNNING);
 
         free(reason);
@@ -214,9 +214,9 @@ TEST(a_child_that_is_killed_for_its_memory_is_told)
 
 TEST(what_a_runtime_says_at_each_health_check_does_not_add_up)
 {
-    run(spec_source("{'name':'main','image':'x','memory':32,'command':['sleep','60'],"
+    run(spec_source("{'name':'main','image':'x','memory':32,'command':['sleep','600'],"
                     "'healthCheck':{'command':['CMD','/nope'],'interval':5}}"));
-    for (int i = 0; i < PATIENCE_MS / 20 && lines_of("main.health.log") < 3; i++)
+    for (int i = 0; i < HANG_MS / 20 && lines_of("main.health.log") < 3; i++)
         poll(NULL, 0, 20);
     ck_assert_uint_ge(lines_of("main.health.log"), 3);
     ck_assert_uint_le(lines_of("containers/main/log"), 1);

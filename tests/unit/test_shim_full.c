@@ -17,7 +17,7 @@ static void make_space(void)
 /* Directories need no space, so they can say what happens. */
 static void await_dir(const char *name)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
     scope(text_free) char *path = mem_format("%s/work/%s", bench.task, name);
 
     while (access(path, F_OK) < 0) {
@@ -28,7 +28,7 @@ static void await_dir(const char *name)
 
 static void await_health(State__HealthState health)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
     State__HealthState now;
 
     do {
@@ -112,7 +112,7 @@ TEST(how_it_ended_is_told_on_a_full_disk)
 /* As with a task that an earlier program has begun. */
 TEST(without_space_kept_for_it_that_is_told_later)
 {
-    uint64_t deadline = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline = clock_steady_ms() + HANG_MS;
     scope(text_free) char *kept = mem_format("%s/.state.reserve", bench.task);
     int64_t before_ns;
 

@@ -4,7 +4,7 @@
 
 static void await_health(State__HealthState health, const char *container)
 {
-    uint64_t deadline_ms = clock_steady_ms() + PATIENCE_MS;
+    uint64_t deadline_ms = clock_steady_ms() + HANG_MS;
     bool reached = false;
 
     while (!reached) {
@@ -18,7 +18,7 @@ static void await_health(State__HealthState health, const char *container)
                 ck_assert_int_eq(state->report->containers[i]->health, health);
         supervise__state__free_unpacked(state, NULL);
         ck_assert_msg(clock_steady_ms() < deadline_ms, "health %d did not come", health);
-        if (!reached && poll(&waiting, 1, PATIENCE_MS) == 1)
+        if (!reached && poll(&waiting, 1, HANG_MS) == 1)
             ck_assert_int_gt(recv(bench.agent, poke, sizeof poke, 0), 0);
     }
 }
@@ -58,7 +58,7 @@ TEST(health_is_lost_and_found_again)
 TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
 {
     Supervise__Container *container = /* The child leads a session, and has lost its parent. */
-        bench_checked("main", "(setsid sleep 60 & echo $! >child); sleep 60", true);
+        bench_checked("main", "(setsid sleep 600 & echo $! >child); sleep 600", true);
     pid_t child;
 
     container->health_check->timeout_ms = 300;
@@ -71,7 +71,7 @@ TEST(a_check_that_hangs_is_killed_with_all_that_it_started)
 TEST(nothing_is_left_of_a_check_that_succeeds)
 {
     Supervise__Container *container =
-        bench_checked("main", "[ -e child ] || { setsid sleep 60 & echo $! >child; }", true);
+        bench_checked("main", "[ -e child ] || { setsid sleep 600 & echo $! >child; }", true);
 
     bench_run(&container, 1);
     bench_await_gone(bench_pid("work/child"));

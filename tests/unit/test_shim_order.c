@@ -14,7 +14,7 @@ TEST(a_container_waits_for_the_health_of_another)
     Supervise__State *state;
 
     free(containers[0]->argv[2]);
-    containers[0]->argv[2] = mem_string("sleep 0.3; touch up; sleep 60");
+    containers[0]->argv[2] = mem_string("sleep 0.3; touch up; sleep 600");
     bench_run(containers, 2);
     state = bench_ended();
     ck_assert_int_eq(state->report->containers[1]->exit_code, 4);
@@ -31,7 +31,7 @@ TEST(what_a_container_waits_for_can_be_seen)
     State__Container **told;
 
     bench_run(containers, 2);
-    for (int i = 0; i < PATIENCE_MS / 20; i++) {
+    for (int i = 0; i < HANG_MS / 20; i++) {
         if (state)
             supervise__state__free_unpacked(state, NULL);
         state = bench_await(STATE__TASK_STATE__TASK_PENDING);
@@ -70,11 +70,11 @@ TEST(what_others_need_is_stopped_after_them)
 {
     Supervise__Container *containers[] = {
         bench_container("db", "trap 'echo db >>order; exit' TERM; while :; do sleep 0.01; done",
-                        true, 60000),
+                        true, NEVER_MS),
         bench_wait(bench_container("web",
                                    "trap 'sleep 0.2; echo web >>order; exit' TERM; echo ready; "
                                    "while :; do sleep 0.01; done",
-                                   true, 60000),
+                                   true, NEVER_MS),
                    SUPERVISE__UNTIL__STARTED),
     };
     char *order;
@@ -95,7 +95,7 @@ TEST(a_container_that_handles_the_signal_may_let_its_children_finish)
     bench_run_one(
         "trap ': >told; wait; echo parent; exit' TERM; "
         "(until [ -e told ]; do sleep 0.05; done; sleep 0.1; echo child) & echo ready; wait",
-        60000);
+        NEVER_MS);
     free(bench_file("main.stdout.log"));
     ck_assert_int_eq(pidfd_send_signal(bench.shim, SIGTERM, NULL, 0), 0);
     supervise__state__free_unpacked(bench_ended(), NULL);

@@ -29,7 +29,7 @@ static int try_connect(struct sockaddr_storage to, const struct sockaddr_storage
 
 static void connect_here(void)
 {
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     loop_until(near.opened && far.stream);
 }
 
@@ -44,7 +44,7 @@ TEST(bytes_arrive_in_the_order_they_were_written)
     scope(buffer_fini) struct buffer all = {0};
 
     far.echoes = true;
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     for (unsigned i = 0; i < 200; i++) { /* Written before the connection stands; odd sizes. */
         struct buffer piece = {0};
 
@@ -121,7 +121,7 @@ TEST(nobody_there_is_a_refusal, .in = "connections")
     listener_close(listener, NULL, NULL);
     listener = NULL;
     uv_run(&loop, UV_RUN_NOWAIT);
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     loop_until(near.reason);
     ck_assert_int_eq(near.reason, -ECONNREFUSED);
     ck_assert_int_eq(near.opened, 0);
@@ -155,7 +155,7 @@ TEST(a_connection_leaves_from_the_address_it_was_given, .in = "connections")
     char host[ADDRESS_TEXT];
 
     ck_assert_int_eq(address_parse("127.1.2.3:0", &source, NULL), 0);
-    ck_assert_int_eq(try_connect(here, &source, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, &source, HANG_MS, &near), 0);
     loop_until(far.stream);
     ck_assert_str_eq(address_host(stream_peer(far.stream), host), "127.1.2.3");
     ck_assert(address_is(stream_peer(near.stream), &here));
@@ -166,7 +166,7 @@ TEST(a_source_that_is_not_ours_is_refused, .in = "connections")
     struct sockaddr_storage source;
 
     ck_assert_int_eq(address_parse("192.0.2.1:0", &source, NULL), 0);
-    ck_assert_int_eq(try_connect(here, &source, 5000, &near), -EADDRNOTAVAIL);
+    ck_assert_int_eq(try_connect(here, &source, HANG_MS, &near), -EADDRNOTAVAIL);
     ck_assert_ptr_null(near.stream);
 }
 
@@ -183,12 +183,12 @@ TEST(whoever_comes_beyond_the_limit_is_closed_until_one_leaves, .in = "connectio
     struct end second = {0}, third = {0};
 
     connect_here();
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &second), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &second), 0);
     loop_until(second.reason);
     ck_assert_int_eq(accepted, 1);
     end_close(&far);
     loop_until(far.closed);
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &third), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &third), 0);
     loop_until(accepted == 2);
     end_close(&second);
     end_close(&third);
@@ -214,7 +214,7 @@ TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
 
 TEST(who_asks_is_called_once_when_there_is_room)
 {
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     near.inside++;
     stream_ask(near.stream);
     near.inside--;
@@ -238,7 +238,7 @@ TEST(a_stream_may_be_closed_from_its_own_callback)
 
 TEST(closing_while_connecting_calls_nothing_but_closed, .in = "connections")
 {
-    ck_assert_int_eq(try_connect(here, NULL, 5000, &near), 0);
+    ck_assert_int_eq(try_connect(here, NULL, HANG_MS, &near), 0);
     end_close(&near);
     loop_until(near.closed);
     ck_assert_int_eq(near.opened + near.reason, 0);

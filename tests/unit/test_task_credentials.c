@@ -145,7 +145,7 @@ static void nothing_lost(void *context, const char *why, bool silent)
 static void open_link(void)
 {
     struct manager_link_config config = {.owner = {nothing_answered, nothing_lost, NULL},
-                                         .connect_timeout_ms = 5000};
+                                         .connect_timeout_ms = HANG_MS};
     scope(text_free) char *manager = mem_format("127.0.0.1:%u", grpc_server_port(server));
 
     ck_assert_int_eq(address_parse("127.0.0.1:0", &config.source, NULL), 0);

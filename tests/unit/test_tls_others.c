@@ -174,8 +174,12 @@ TEST(garbage_is_refused, .rows = 3)
 
 TEST(a_handshake_takes_no_longer_than_allowed)
 {
-    int fd = raw_connect();
+    int fd;
 
+    listener_close(listener, NULL, NULL);
+    ends_listen(
+        (struct listener_config){.tls = far_identity, .handshake_ms = 300, .connections_max = 4});
+    fd = raw_connect();
     ck_assert_int_eq(write(fd, "\x16\x03\x01", 3), 3);
     loop_until(far.reason);
     ck_assert_int_eq(far.reason, -ETIMEDOUT);

@@ -35,7 +35,8 @@ static void set_up(void)
     worker = identity_of_role(IDENTITY_WORKER);
     manager = identity_of_role(IDENTITY_MANAGER);
     tls_identity_take_passes(manager, secret);
-    ends_listen((struct listener_config){.tls = manager, .is_rpc = true, .connections_max = 4});
+    ends_listen((struct listener_config){
+        .tls = manager, .is_rpc = true, .handshake_ms = HANG_MS, .connections_max = 4});
 }
 
 static void tear_down(void)
@@ -49,7 +50,7 @@ static void tear_down(void)
 static void dial(const struct tls_dial *tls)
 {
     struct stream_connect_config config = {
-        .to = &here, .timeout_ms = 5000, .tls = tls, .owner = owner_of(&near)};
+        .to = &here, .timeout_ms = HANG_MS, .tls = tls, .owner = owner_of(&near)};
 
     ck_assert_int_eq(stream_connect(&loop, &config, &near.stream), 0);
     ck_assert_int_eq(stream_write(near.stream, text("hello")), 0);
@@ -73,7 +74,8 @@ TEST(who_shows_none_is_nobody_and_may_speak)
 TEST(a_worker_serves_no_worker)
 {
     listener_close(listener, NULL, NULL);
-    ends_listen((struct listener_config){.tls = worker, .is_rpc = true, .connections_max = 4});
+    ends_listen((struct listener_config){
+        .tls = worker, .is_rpc = true, .handshake_ms = HANG_MS, .connections_max = 4});
     dial(&(struct tls_dial){.protocol = TLS_RPC, .authority = digest});
     loop_until(near.reason != 0);
     ck_assert_int_eq(near.reason, -EACCES);
@@ -201,6 +203,7 @@ TEST(of_a_crowd_some_are_served_and_the_others_told_to_come_again)
 {
     struct listener_config config = {.tls = manager,
                                      .is_rpc = true,
+                                     .handshake_ms = HANG_MS,
                                      .connections_max = CROWD,
                                      .accepted = crowd_accepted,
                                      .at = &here};

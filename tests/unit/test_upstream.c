@@ -10,7 +10,7 @@
 
 #define OK "HTTP/1.1 200 OK\r\n"
 
-enum { LARGE = 48 << 20, PIECE = 1 << 20, SILENCE_MS = 60000, IDLE_S = 60 };
+enum { LARGE = 48 << 20, PIECE = 1 << 20, SILENCE_MS = NEVER_MS, IDLE_S = NEVER_S };
 
 static char head[HEAD_CHARS], text[256];
 
@@ -282,7 +282,7 @@ static void await_answer(void)
     struct relay *relay = list_entry(world.upstream->carried.next, struct relay, link);
     bool is_answered = false;
 
-    for (int i = 0; i < WORLD_PATIENCE_MS && !is_answered; i++) {
+    for (int i = 0; i < HANG_MS && !is_answered; i++) {
         usleep(1000);
         pthread_mutex_lock(&relay->lock);
         is_answered = relay->is_answered;

@@ -9,11 +9,12 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "server/worker/clock.h"
 #include "server/worker/impair/stress.h"
 #include "server/worker/usage.h"
 #include "tests/unit/cases.h"
 
-enum { MEMORY = 16 << 20, LOOKS = 10000 };
+enum { MEMORY = 16 << 20 };
 
 static pid_t pids[2];
 
@@ -59,7 +60,7 @@ TEST(processes_count_for_the_container_they_are_in)
 {
     struct usage items[2];
 
-    for (int i = 0; i < LOOKS; i++) {
+    for (uint64_t end_ms = clock_steady_ms() + HANG_MS; clock_steady_ms() < end_ms;) {
         memset(items, 0, sizeof items);
         items[0].root = pids[1]; /* In no order. */
         items[1].root = pids[0];
@@ -103,7 +104,8 @@ TEST(our_own_stress_counts_for_its_container)
         prctl(PR_SET_NAME, mem_format(STRESS_NAME, (int)pids[0]));
         burn();
     }
-    for (int i = 0; i < LOOKS && item.memory <= MEMORY; i++) {
+    for (uint64_t end_ms = clock_steady_ms() + HANG_MS;
+         clock_steady_ms() < end_ms && item.memory <= MEMORY;) {
         item = (struct usage){.root = pids[0]};
         usage_measure(&item, 1);
     }

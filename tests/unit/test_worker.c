@@ -107,7 +107,7 @@ static bool has_task_dir(void)
 TEST(a_task_is_run_stopped_and_forgotten)
 {
     open_worker();
-    assign(false, "exec sleep 60");
+    assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
     ck_assert(has_task_dir());
     assign(true, "");
@@ -132,7 +132,7 @@ TEST(a_restarted_worker_adopts_says_so_and_then_asks)
     pid_t before;
 
     open_worker();
-    assign(false, "exec sleep 60");
+    assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
     before = task_dir_holder(bench.task);
     close_worker();
@@ -152,7 +152,7 @@ TEST(what_a_complete_answer_does_not_list_is_stopped)
     pid_t shim;
 
     open_worker();
-    assign(false, "exec sleep 60");
+    assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
     shim = task_dir_holder(bench.task);
     loop_until(leader->pull);
@@ -167,7 +167,7 @@ TEST(tasks_run_on_while_there_is_no_manager)
     pid_t shim;
 
     open_worker();
-    assign(false, "exec sleep 60");
+    assign(false, "exec sleep 600");
     loop_until(reported("1:3 "));
     shim = task_dir_holder(bench.task);
     fake_close(leader);
@@ -209,7 +209,7 @@ static void remember_task(const char *boot_id)
     definition.family = "web";
     definition.revision = 1;
     definition.spec = bench_definition("{'family':'web','containerDefinitions':[{'name':'web',"
-                                       "'image':'x','command':['sleep','60']}]}");
+                                       "'image':'x','command':['sleep','600']}]}");
     store_put_task(store, &task);
     store_put_definition(store, &definition);
     ck_assert_int_eq(store_commit(store), 0);

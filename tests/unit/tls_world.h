@@ -13,7 +13,7 @@
 #include "tests/unit/ends.h"
 #include "tests/unit/pki.h"
 
-enum { NEAR_ID = 0x11, FAR_ID = 0x22, HANDSHAKE_MS = 300 };
+enum { NEAR_ID = 0x11, FAR_ID = 0x22 };
 
 static struct pki pki;
 static struct tls_identity *near_identity, *far_identity;
@@ -35,8 +35,8 @@ static inline struct tls_identity *identity_with(const struct pki *from,
 
 static inline void listen_here(struct tls_identity *identity)
 {
-    ends_listen((struct listener_config){
-        .tls = identity, .handshake_ms = HANDSHAKE_MS, .connections_max = 4});
+    ends_listen(
+        (struct listener_config){.tls = identity, .handshake_ms = HANG_MS, .connections_max = 4});
 }
 
 static inline void set_up(void)
@@ -60,7 +60,7 @@ static inline void tear_down(void)
 static inline void dial(const struct tls_dial *tls)
 {
     struct stream_connect_config config = {
-        .to = &here, .timeout_ms = 5000, .tls = tls, .owner = owner_of(&near)};
+        .to = &here, .timeout_ms = HANG_MS, .tls = tls, .owner = owner_of(&near)};
 
     ck_assert_int_eq(stream_connect(&loop, &config, &near.stream), 0);
 }

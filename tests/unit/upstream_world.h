@@ -16,8 +16,9 @@
 
 #include "proto/base/mem.h"
 #include "server/manager/gateway/upstream.h"
+#include "tests/unit/cases.h"
 
-enum { HEAD_CHARS = 4096, WORLD_PATIENCE_MS = 20000 };
+enum { HEAD_CHARS = 4096 };
 
 static struct {
     struct upstream *upstream;
@@ -128,7 +129,7 @@ static inline int listen_anywhere(unsigned *out_port)
 
 static void set_patience(int fd)
 {
-    struct timeval patience = {.tv_sec = WORLD_PATIENCE_MS / 1000};
+    struct timeval patience = {.tv_sec = HANG_S};
 
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
@@ -151,7 +152,7 @@ static int accept_one(void)
     struct pollfd waiting = {.fd = world.listener, .events = POLLIN};
     int fd;
 
-    ck_assert_int_eq(poll(&waiting, 1, WORLD_PATIENCE_MS), 1);
+    ck_assert_int_eq(poll(&waiting, 1, HANG_MS), 1);
     fd = accept(world.listener, NULL, NULL);
     ck_assert_int_ge(fd, 0);
     set_patience(fd);
