@@ -18,7 +18,7 @@
     "\"" service "\"},\"Action\":\"sts:AssumeRole\",\"Condition\":{\"ArnLike\":{"                  \
     "\"aws:SourceArn\":\"arn:aws:ecs:us-east-1:000000000000:*\"}}}}"
 
-enum { SHORT_MS = 2000, TRIES = 10 };
+enum { SHORT_MS = 2000 };
 
 static struct grpc_server *server;
 static struct manager_link *worker_link;
@@ -28,6 +28,31 @@ static uint64_t short_lived; /* Not 0: such credentials are given out, and count
 static bool is_follower;
 static struct buffer answer;
 static unsigned status;
+
+/* ---- time */
+
+static uint64_t wall_ms; /* Not 0: the wall clock stands at this. */
+
+__typeof__(clock_gettime) __wrap_clock_gettime, __real_clock_gettime;
+__typeof__(manager_link_grpc_call) __wrap_manager_link_grpc_call, __real_manager_link_grpc_call;
+
+int __wrap_clock_gettime(clockid_t which, struct timespec *out)
+{
+    if (which != CLOCK_REALTIME || wall_ms == 0)
+        return __real_clock_gettime(which, out);
+    out->tv_sec = (time_t)(wall_ms / 1000);
+    out->tv_nsec = (long)(wall_ms % 1000 * 1000000);
+    return 0;
+}
+
+/* A worker waits less long than an SDK does, which a busy machine can exceed. */
+bool __wrap_manager_link_grpc_call(struct manager_link *link, const char *path,
+                                   const ProtobufCMessage *request, uint64_t timeout_ms,
+                                   grpc_called_fn *done, void *context)
+{
+    ck_assert_uint_gt(timeout_ms, 0);
+    return __real_manager_link_grpc_call(link, path, request, HANG_MS, done, context);
+}
 
 /* ---- the manager */
 
@@ -201,13 +226,10 @@ static void ask_once(unsigned task)
     loop_until(status != 0);
 }
 
-/* As SDKs do: again, if a busy machine did not answer in time. */
 static const char *ask(unsigned task)
 {
     commit();
     ask_once(task);
-    for (int i = 0; status == 503 && server && i < TRIES; i++)
-        ask_once(task);
     return buffer_text(&answer);
 }
 
@@ -296,11 +318,16 @@ static bool has_token(const char *token)
 TEST(they_are_renewed_in_time_and_last_while_no_leader_answers)
 {
     short_lived = 1;
+    wall_ms = clock_wall_ms();
     ck_assert(has_token("token 1"));
     ck_assert(has_token("token 1"));
-    loop_until(has_token("token 2"));
+    wall_ms += SHORT_MS - 1;
+    ck_assert(has_token("token 2"));
     close_server();
-    loop_until(!has_token("token 2")); /* It has expired. */
+    wall_ms += SHORT_MS - 1;
+    ck_assert(has_token("token 2"));
+    wall_ms++;
+    ck_assert(!has_token("token 2")); /* It has expired. */
     ck_assert_uint_eq(status, 503);
     ck_assert_ptr_nonnull(strstr(buffer_text(&answer), "\"code\":\"CredentialsUninitialized\""));
 }
