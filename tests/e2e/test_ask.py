@@ -221,5 +221,6 @@ def test_a_task_asks_about_itself_and_protects_itself(lab):
     state = agent + "/task-protection/v1/state"
     assert not ask(state)["protection"]["ProtectionEnabled"]
     assert ask(state, {"ProtectionEnabled": True, "ExpiresInMinutes": 5})["protection"]["ProtectionEnabled"]
+    assert ask(state)["protection"]["ProtectionEnabled"]  # At once, though the status of tasks is committed later.
     seen = ecs.get_task_protection(cluster="default", tasks=[task["TaskARN"]])["protectedTasks"][0]
     assert seen["protectionEnabled"]
