@@ -23,6 +23,14 @@ bool table_is_deferred(enum table table)
     /* Task definitions. */
     case TABLE_TASK_DEFINITION:
     case TABLE_FAMILY:
+    /* Services: their tasks change them, and a commit would hold up the first placement. */
+    case TABLE_SERVICE:
+    case TABLE_SERVICE_NAME:
+    case TABLE_SERVICE_OF_CLUSTER:
+    case TABLE_SERVICE_REVISION:
+    case TABLE_SERVICE_DEPLOYMENT:
+    case TABLE_SERVICE_EVENT:
+    case TABLE_DEPLOYMENT:
     /* Tasks, and what counts, indexes or records them. */
     case TABLE_TASK:
     case TABLE_TASK_STATUS:
@@ -35,9 +43,6 @@ bool table_is_deferred(enum table table)
     case TABLE_TOKEN_AGE:
     case TABLE_CLUSTER_COUNT:
     case TABLE_WORKER_USAGE:
-    case TABLE_SERVICE: /* Each plan for its tasks changes it. */
-    case TABLE_DEPLOYMENT:
-    case TABLE_SERVICE_EVENT:
     case TABLE_STATE_CHANGE:
     case TABLE_NETWORK_MEMBER:
     case TABLE_NETWORK_CHANGE:
