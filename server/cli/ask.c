@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/base/base64.h"
@@ -31,18 +32,16 @@ static char *asker(void)
     return user && *user ? mem_string(user) : mem_format("uid %u", (unsigned)getuid());
 }
 
-static bool send_question(struct ask *ask, Ask__Question *question)
+static void send_question(struct ask *ask, Ask__Question *question)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     scope(text_free) char *by = asker();
-    bool sent;
 
     question->by = by;
     frame.body_case = ASK__FRAME__BODY_QUESTION;
     frame.question = question;
-    sent = ask_send(ask, &frame);
+    ask_send(ask, &frame);
     question->by = (char *)protobuf_c_empty_string;
-    return sent;
 }
 
 /* ---- by an endpoint */
@@ -111,7 +110,9 @@ bool ask_open(const char *program, struct contact *contact, Ask__Question *quest
                  : upgrade(out, contact, question);
     if (r < 0 && program)
         verb_failed(program, "%s", contact_problem(contact));
-    return r == 0 && (!is_local || send_question(out, question));
+    if (r == 0 && is_local)
+        send_question(out, question);
+    return r == 0;
 }
 
 void ask_close(struct ask *ask)
@@ -127,14 +128,13 @@ static int failed(const struct ask *ask, int r)
     return r ? r : -ECONNRESET;
 }
 
-bool ask_send(struct ask *ask, const Ask__Frame *frame)
+void ask_send(struct ask *ask, const Ask__Frame *frame)
 {
     scope(buffer_fini) struct buffer packed = {0};
-    int r;
 
     pack_frame(frame, &packed);
-    r = channel_send(&ask->channel, (struct bytes){packed.base, packed.len}, CHANNEL_NEVER);
-    return r == 0 || failed(ask, r) == 0;
+    if (channel_send(&ask->channel, (struct bytes){packed.base, packed.len}, CHANNEL_NEVER) < 0)
+        shutdown(ask->channel.fd, SHUT_RDWR);
 }
 
 static int receive(struct ask *ask)

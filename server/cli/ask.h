@@ -27,8 +27,9 @@ bool ask_open(const char *program, struct contact *contact, Ask__Question *quest
               struct ask *out);
 void ask_close(struct ask *ask);
 
-/* Returns false, after printing why, if the manager has gone. */
-bool ask_send(struct ask *ask, const Ask__Frame *frame);
+/* If this fails, ask_take() does too, but only behind the frames that have come: a manager closes
+ * the connection after its last frame, whatever is still on the way to it. */
+void ask_send(struct ask *ask, const Ask__Frame *frame);
 
 /* Read the next frame, without waiting. Gives *out. ASK_WAIT; -errno, after printing why. */
 int ask_take(struct ask *ask, Ask__Frame **out);

@@ -56,35 +56,35 @@ struct session {
 
 /* ---- sending */
 
-static bool send_bytes(struct session *session, const uint8_t *base, size_t len)
+static void send_bytes(struct session *session, const uint8_t *base, size_t len)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
 
     frame.body_case = ASK__FRAME__BODY_INPUT;
     frame.input = (ProtobufCBinaryData){len, (uint8_t *)(uintptr_t)base};
-    return ask_send(&session->ask, &frame);
+    ask_send(&session->ask, &frame);
 }
 
-static bool send_input(struct session *session)
+static void send_input(struct session *session)
 {
     uint8_t room[KEYS_BYTES];
     ssize_t n = read(STDIN_FILENO, room, sizeof room);
 
     if (n < 0 && (errno == EINTR || errno == EAGAIN))
-        return true;
+        return;
     session->typing = n > 0;
     if (n > 0)
         buffer_append(&session->sent, room, (size_t)n);
-    return send_bytes(session, room, n > 0 ? (size_t)n : 0);
+    send_bytes(session, room, n > 0 ? (size_t)n : 0);
 }
 
-static bool send_number(struct session *session, int number)
+static void send_signal(struct session *session, int number)
 {
     Ask__Frame frame = ASK__FRAME__INIT;
     Ask__Size size = ASK__SIZE__INIT;
 
     if (number == 0 || (number == SIGWINCH && !session->terminal))
-        return true;
+        return;
     if (number == SIGWINCH) {
         screen_size(&size.columns, &size.rows);
         frame.body_case = ASK__FRAME__BODY_SIZE;
@@ -93,12 +93,7 @@ static bool send_number(struct session *session, int number)
         frame.body_case = ASK__FRAME__BODY_SIGNAL;
         frame.signal = (uint32_t)number;
     }
-    return ask_send(&session->ask, &frame);
-}
-
-static bool send_signal(struct session *session)
-{
-    return send_number(session, screen_signal(&session->screen));
+    ask_send(&session->ask, &frame);
 }
 
 /* ---- receiving */
@@ -177,17 +172,18 @@ static bool take_output(struct session *session)
 /* ---- resuming the session */
 
 /* The session is resumed: send the input again that did not arrive. */
-static bool go_on(struct session *session, const Ask__Reached *reached)
+static void resend_input(struct session *session, const Ask__Reached *reached)
 {
     uint64_t came;
 
     if (reached->taken > session->taken)
         take_taken(session, reached->taken - session->taken);
     came = reached->input > session->taken ? reached->input - session->taken : 0;
-    if (came < session->sent.len &&
-        !send_bytes(session, session->sent.base + came, session->sent.len - (size_t)came))
-        return false;
-    return (session->typing || send_bytes(session, NULL, 0)) && send_number(session, SIGWINCH);
+    if (came < session->sent.len)
+        send_bytes(session, session->sent.base + came, session->sent.len - (size_t)came);
+    if (!session->typing)
+        send_bytes(session, NULL, 0);
+    send_signal(session, SIGWINCH);
 }
 
 static bool ask_again(struct session *session)
@@ -207,7 +203,9 @@ static bool ask_again(struct session *session)
     if (!ask_open(NULL, session->contact, &question, &session->ask) ||
         ask_next(&session->ask, &frame) != 0)
         return false;
-    is_reached = frame->body_case == ASK__FRAME__BODY_REACHED && go_on(session, frame->reached);
+    is_reached = frame->body_case == ASK__FRAME__BODY_REACHED;
+    if (is_reached)
+        resend_input(session, frame->reached);
     if (frame->body_case == ASK__FRAME__BODY_END &&
         frame->end->code != 0) { /* The worker says that the command is gone. */
         take_end(session, frame->end);
@@ -256,10 +254,10 @@ static int converse(struct session *session)
         }
         poll(ready, 3, -1);
         if (ready[1].revents)
-            goes_on = send_signal(session);
-        if (goes_on && ready[2].revents)
-            goes_on = send_input(session);
-        if (goes_on && ready[0].revents)
+            send_signal(session, screen_signal(&session->screen));
+        if (ready[2].revents)
+            send_input(session);
+        if (ready[0].revents)
             goes_on = take_output(session);
     }
     return session->code;

@@ -175,6 +175,23 @@ def test_commands_run_beside_a_container_at_a_terminal_or_not(lab):
     assert "does not run" in lab.verb(*beside, "true").stderr
 
 
+def test_late_input_does_not_hide_the_exit_status(lab):
+    task, go = task_of(lab, "sleeper", SLEEPER).rsplit("/", 1)[1], lab.directory / "go"
+    line = [CAIS, "exec", "--dir", lab.directory, task, "sh", "-c", f"echo up; until [ -e {go} ]; do sleep 0.1; done; echo end; exit 5"]
+    with subprocess.Popen([str(word) for word in line], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
+        assert client.stdout.readline() == "up\n"
+        client.send_signal(signal.SIGSTOP)
+        try:
+            go.touch()
+            wait_until("the command has ended", lambda: not processes_naming(f"beside {task}"))
+            lab.verb("exec", "--dir", lab.directory, task, "true")  # Meanwhile the manager closes the first connection.
+            client.stdin.write("too late\n")
+            client.stdin.flush()
+        finally:
+            client.send_signal(signal.SIGCONT)
+        assert (client.stdout.read(), client.wait(HANG_S)) == ("end\n", 5)
+
+
 def test_a_command_goes_on_when_managers_and_agents_change(lab):
     task = task_of(lab, "sleeper", SLEEPER).rsplit("/", 1)[1]
     worker, = [path.parts[-3] for path in lab.directory.glob(f"w*/tasks/{task}")]
