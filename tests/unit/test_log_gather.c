@@ -295,6 +295,47 @@ TEST(lines_that_went_with_full_files_are_counted_and_told)
     ck_assert_uint_eq(log_gather_dropped(gather), 2);
 }
 
+static void (*before_marks)(void); /* Called once, between the opening of a file and its marks. */
+
+__typeof__(log_marks_path) __real_log_marks_path, __wrap_log_marks_path;
+
+char *__wrap_log_marks_path(const char *name, uint64_t inode)
+{
+    if (before_marks)
+        steal(before_marks)();
+    return __real_log_marks_path(name, inode);
+}
+
+static void write_seventh(void)
+{
+    write_at(400, LONG(7) "\n");
+}
+
+TEST(a_file_that_is_removed_before_its_marks_are_open_counts_as_dropped)
+{
+    open_marked(64);
+    write_six();
+    before_marks = write_seventh;
+    ck_assert_gathered(500, "300:127 [cais: 4 lines were dropped before they could be sent],"
+                            "300:128 " LONG(5) ",300:160 " LONG(6) ",400:192 " LONG(7) ",");
+}
+
+static void retire(void)
+{
+    ck_assert_int_eq(task_dir_retire(scratch, TASK), 0);
+}
+
+TEST(a_file_that_is_moved_before_its_marks_are_open_is_read_again)
+{
+    open_marked(64);
+    write_six();
+    before_marks = retire;
+    ck_assert_gathered(500, "nothing");
+    ck_assert_gathered(
+        600, "200:63 [cais: 2 lines were dropped before they could be sent],"
+             "200:64 " LONG(3) ",200:96 " LONG(4) ",300:128 " LONG(5) ",300:160 " LONG(6) ",");
+}
+
 /* The file that was being sent is gone, and a newer one may have its number. */
 TEST(the_next_agent_goes_on_with_the_oldest_file_that_is_left)
 {

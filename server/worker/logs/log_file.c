@@ -49,17 +49,19 @@ void log_file_keep_marks(struct log_file *file, uint64_t (*now_ms)(void))
     open_marks(file);
 }
 
-static void remove_marks(const struct log_file *file, uint32_t age)
+/* Remove the oldest file before its marks: readers take a file that is there without marks for one
+ * that never had any. */
+static void remove_oldest(const struct log_file *file)
 {
-    scope(text_free) char *path = NULL;
+    scope(text_free) char *marks = NULL;
     char name[NAME_BYTES];
     struct stat st;
 
-    name_of(file, age, name);
-    if (!file->now_ms || stat(name, &st) < 0)
+    name_of(file, file->max_files - 1, name);
+    if (stat(name, &st) < 0 || unlink(name) < 0 || !file->now_ms)
         return;
-    path = log_marks_path(file->name, st.st_ino);
-    unlink(path);
+    marks = log_marks_path(file->name, st.st_ino);
+    unlink(marks);
 }
 
 /* Let what is written next have the present time. False: that cannot be noted. */
@@ -122,15 +124,12 @@ static void rotate(struct log_file *file)
     char older[NAME_BYTES], newer[NAME_BYTES];
 
     close_marks(file);
-    remove_marks(file, file->max_files - 1);
+    remove_oldest(file);
     for (uint32_t age = file->max_files - 1; age > 0; age--) {
         name_of(file, age, older);
         name_of(file, age - 1, newer);
         rename(newer, older);
     }
-    name_of(file, 0, newer);
-    if (file->max_files == 1)
-        unlink(newer);
     file_close(file->fd);
     begin(file);
     if (file->size >= file->max_bytes && ftruncate(file->fd, 0) < 0) {

@@ -249,6 +249,17 @@ struct log_place log_files_place(const struct log_files *files)
     return (struct log_place){number_of(fd), (uint64_t)lseek(fd, 0, SEEK_CUR)};
 }
 
+bool log_files_skip_if_gone(struct log_files *files)
+{
+    int fd = files->sources[files->turn].fd;
+    struct stat st;
+
+    if (fstat(fd, &st) < 0 || (st.st_nlink > 0 && access(files->path, F_OK) == 0))
+        return false;
+    lseek(fd, 0, SEEK_END);
+    return true;
+}
+
 void log_files_resume(struct log_files *files, const char *container, struct log_place from)
 {
     for (size_t i = 0; i < files->count; i++)

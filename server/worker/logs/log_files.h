@@ -41,6 +41,9 @@ struct log_place {
 
 struct log_place log_files_place(const struct log_files *files);
 
+/* Skip the rest of the file of the last read, if that was removed or its directory moved. */
+bool log_files_skip_if_gone(struct log_files *files);
+
 /* Before the first read: go on with a container at this position, and ignore `tail`. If that file
  * is gone, begin with the oldest one. */
 void log_files_resume(struct log_files *files, const char *container, struct log_place from);

@@ -142,11 +142,16 @@ bool log_reader_fill(struct log_reader *reader, size_t len)
         bool has_more =
             log_files_read(reader->files, len - log_reader_len(reader), &reader->text, &container);
         struct log_place place;
+        bool is_new;
 
         if (log_files_count(reader->files) == 0)
             return false;
         place = log_files_place(reader->files);
+        is_new = place.file != reader->marked_file;
         open_marks(reader, place.file); /* Of an empty file too: it may be gone by the next time. */
+        /* Without its marks nobody knows how much was lost before a file: it becomes a gap too. */
+        if (is_new && reader->marks < 0 && log_files_skip_if_gone(reader->files))
+            reader->text.len = offset;
         if (!has_more)
             return false;
         while (offset < reader->text.len)
