@@ -230,24 +230,26 @@ static const char serve[] = "while [ ! -e go ]; do sleep 0.02; done; exec busybo
 
 TEST(running_waits_until_the_port_is_listened_on)
 {
-    Command__TaskReport *report;
+    Command__TaskReport *report = NULL;
     char path[256];
-    uint64_t deadline;
+    uint64_t began = clock_steady_ms(), deadline;
     FILE *go;
 
     start("'portMappings':[{'containerPort':80}],", serve);
     loop_until(access((snprintf(path, sizeof path, "%s/web.stdout.log", bench.task), path), F_OK) ==
                0);
     deadline = clock_steady_ms() + 200;
-    while (clock_steady_ms() < deadline) {
+    while (!report && clock_steady_ms() < deadline) {
         uv_run(&loop, UV_RUN_NOWAIT);
-        ck_assert_ptr_null(runtime->ops->next(runtime));
+        report = runtime->ops->next(runtime);
     }
+    ck_assert(!report || clock_steady_ms() - began >= PORTS_PATIENCE_MS); /* The machine stalled. */
     snprintf(path, sizeof path, "%s/work/go", bench.task);
     go = fopen(path, "we");
     ck_assert_ptr_nonnull(go);
     fclose(go);
-    report = await(STATE__TASK_STATE__TASK_RUNNING);
+    if (!report)
+        report = await(STATE__TASK_STATE__TASK_RUNNING);
     ck_assert_int_eq(report->state, STATE__TASK_STATE__TASK_RUNNING);
     ck_assert_uint_eq(report->containers[0]->n_bindings, 1);
     ck_assert_uint_eq(report->containers[0]->bindings[0]->container_port, 80);

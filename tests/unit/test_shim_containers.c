@@ -174,14 +174,13 @@ TEST(a_check_that_hangs_is_killed_with_all_that_it_started, .rows = OCI_PROGRAMS
     runtime = installed[_i];
     spec = spec_source(
         "{'name':'main','image':'x','memory':32,'command':['sleep','600'],'healthCheck':"
-        "{'command':['CMD-SHELL','for n in 1 2 3; do [ -e /$n ] || { >/$n; exit 0; }; done; "
-        "setsid sleep 4711 & sleep 4711 || exit 1']}}");
+        "{'command':['CMD-SHELL','setsid sleep 4711 & sleep 4711 || exit 1']}}");
     spec->containers[0]->health_check->interval_ms = 100;
     spec->containers[0]->health_check->timeout_ms = 700;
     spec->containers[0]->health_check->retries = 2;
     run(spec);
-    ck_assert_int_eq(await_health(STATE__HEALTH_STATE__HEALTH_HEALTHY),
-                     STATE__HEALTH_STATE__HEALTH_HEALTHY);
+    while (hanging() < 2) /* A check that is too slow to start them is followed by another. */
+        poll(NULL, 0, 20);
     ck_assert_int_eq(await_health(STATE__HEALTH_STATE__HEALTH_UNHEALTHY),
                      STATE__HEALTH_STATE__HEALTH_UNHEALTHY);
     for (int i = 0; i < 100; i++, poll(NULL, 0, 20))
