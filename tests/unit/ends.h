@@ -131,7 +131,7 @@ static void ends_set_up(void)
     memset(&near, 0, sizeof near);
     memset(&far, 0, sizeof far);
     accepted = 0;
-    loop_set_up();
+    loop_set_up_alone();
 }
 
 static void ends_tear_down(void)

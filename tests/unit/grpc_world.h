@@ -104,7 +104,7 @@ static inline void set_up(void)
 {
     memset(&echo, 0, sizeof echo);
     server_closed = client_reason = inside = 0;
-    loop_set_up();
+    loop_set_up_alone();
     serve(0);
     dial(0);
 }

@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "tests/unit/cases.h"
+#include "tests/unit/idle_clock.h"
 
 enum { LOOP_STEP_MS = 20, LOOP_STEPS_MAX = HANG_MS / LOOP_STEP_MS };
 
@@ -24,6 +25,13 @@ static void loop_set_up(void)
 {
     ck_assert_int_eq(uv_loop_init(&loop), 0);
     ck_assert_int_eq(uv_timer_init(&loop, &loop_step), 0);
+}
+
+/* The same for a test in which nothing but this loop has work to do: see idle_clock.h. */
+static inline void loop_set_up_alone(void)
+{
+    idle_clock_start();
+    loop_set_up();
 }
 
 /* Everything the test opened must close by itself now. */

@@ -72,6 +72,8 @@ endif()
 precompiled(unit_precompiled ${unit_options})
 add_library(unit_main OBJECT unit/main.c)
 target_link_libraries(unit_main PRIVATE house)
+add_library(idle_clock STATIC unit/idle_clock.c) # Only a program that uses it gets its clock_gettime().
+target_link_libraries(idle_clock PRIVATE house)
 add_custom_target(threads)
 
 file(GLOB units CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} unit/test_*.c)
@@ -92,7 +94,8 @@ foreach(file ${units})
     endif()
     if(NOT TARGET ${target})
         add_executable(${target})
-        target_link_libraries(${target} PRIVATE ${${program}_LINKS} checkers house PkgConfig::CHECK unit_main unit_precompiled)
+        target_link_libraries(${target} PRIVATE ${${program}_LINKS} checkers house PkgConfig::CHECK idle_clock unit_main
+            unit_precompiled)
         target_link_options(${target} PRIVATE ${wraps})
     endif()
     target_sources(${target} PRIVATE ${source})

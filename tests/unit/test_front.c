@@ -102,7 +102,7 @@ static void set_up(void)
     struct layout_options options;
     int r = -EADDRINUSE;
 
-    loop_set_up();
+    loop_set_up_alone();
     uv_timer_init(&loop, &serving);
     uv_timer_start(&serving, serve, 2, 2);
     for (int i = 0; i < 20 && r == -EADDRINUSE; i++) {

@@ -64,10 +64,16 @@ struct apart {
     uv_sem_t ready;
     uv_loop_t loop;
     uv_async_t stop;
-    uv_sem_t may_answer;
+    uv_sem_t may_answer, has_answered;
+    uv_timer_t flushed;
     atomic_bool is_called;
     struct grpc_server *server;
 };
+
+static void apart_flushed(uv_timer_t *timer)
+{
+    uv_sem_post(&((struct apart *)timer->data)->has_answered);
+}
 
 static void apart_called(void *context, struct grpc_call *held, const char *path,
                          struct bytes message)
@@ -78,6 +84,7 @@ static void apart_called(void *context, struct grpc_call *held, const char *path
     if (!atomic_exchange(&apart->is_called, true))
         uv_sem_wait(&apart->may_answer);
     grpc_reply(held, text("at last"));
+    uv_timer_start(&apart->flushed, apart_flushed, 1, 0); /* In the loop's next iteration. */
 }
 
 static void apart_stops(uv_async_t *async)
@@ -86,6 +93,7 @@ static void apart_stops(uv_async_t *async)
 
     grpc_server_close(apart->server, NULL, NULL);
     uv_close((uv_handle_t *)&apart->stop, NULL);
+    uv_close((uv_handle_t *)&apart->flushed, NULL);
 }
 
 static void apart_main(void *context)
@@ -97,7 +105,8 @@ static void apart_main(void *context)
     must_succeed(address_parse("127.0.0.1:0", &at, NULL));
     must_succeed(uv_loop_init(&apart->loop));
     must_succeed(uv_async_init(&apart->loop, &apart->stop, apart_stops));
-    apart->stop.data = apart;
+    must_succeed(uv_timer_init(&apart->loop, &apart->flushed));
+    apart->stop.data = apart->flushed.data = apart;
     must_succeed(grpc_server_open(&apart->loop, &config, &apart->server));
     uv_sem_post(&apart->ready);
     uv_run(&apart->loop, UV_RUN_DEFAULT);
@@ -111,16 +120,18 @@ TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
 
     ck_assert_int_eq(uv_sem_init(&apart.ready, 0), 0);
     ck_assert_int_eq(uv_sem_init(&apart.may_answer, 0), 0);
+    ck_assert_int_eq(uv_sem_init(&apart.has_answered, 0), 0);
     ck_assert_int_eq(uv_thread_create(&apart.thread, apart_main, &apart), 0);
     uv_sem_wait(&apart.ready);
     hang_up();
     address_set_port(&here, grpc_server_port(apart.server));
     dial(0);
-    call("/test.Echo/Hold", text("x"), 15 * SHORT_MS, &outcome);
+    call("/test.Echo/Hold", text("x"), NEVER_MS, &outcome);
     loop_until(atomic_load(&apart.is_called));
     ck_assert_int_eq(outcome.done, 0);
     uv_sem_post(&apart.may_answer);
-    uv_sleep(16 * SHORT_MS); /* As if stopped: meanwhile it is answered, and the time is over. */
+    uv_sem_wait(&apart.has_answered);
+    idle_clock_advance(NEVER_MS + SHORT_MS);
     call("/test.Echo/Hold", text("x"), 3 * SHORT_MS, &other);
     loop_until(outcome.done);
     ck_assert_int_eq(outcome.status, GRPC_OK);
@@ -133,6 +144,7 @@ TEST(who_stood_still_reads_what_came_before_it_counts_the_time)
     uv_thread_join(&apart.thread);
     uv_sem_destroy(&apart.ready);
     uv_sem_destroy(&apart.may_answer);
+    uv_sem_destroy(&apart.has_answered);
 }
 
 TEST(a_held_call_is_answered_when_its_time_comes)

@@ -105,7 +105,7 @@ static void set_up(void)
     struct sockaddr_storage at = {0};
     struct sockaddr_in *here = (struct sockaddr_in *)&at;
 
-    loop_set_up();
+    loop_set_up_alone();
     here->sin_family = AF_INET;
     here->sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     ck_assert_int_eq(listener_open(&loop,

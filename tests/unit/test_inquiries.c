@@ -60,7 +60,7 @@ static void set_up(void)
 {
     struct member members[MANAGERS];
 
-    loop_set_up();
+    loop_set_up_alone();
     memset(members, 0, sizeof members);
     for (unsigned i = 0; i < MANAGERS; i++) {
         members[i].id = i + 1;

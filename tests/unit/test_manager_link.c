@@ -93,7 +93,7 @@ static void close_session(void)
 
 static void set_up(void)
 {
-    loop_set_up();
+    loop_set_up_alone();
     uv_prepare_init(&loop, &turn);
     uv_timer_init(&loop, &deadline);
     agent = agent_new(0);

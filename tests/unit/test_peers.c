@@ -201,7 +201,7 @@ static void set_up(void)
     memset(sides, 0, sizeof sides);
     memset(strangers, 0, sizeof strangers);
     memset(members, 0, sizeof members);
-    loop_set_up();
+    loop_set_up_alone();
     for (unsigned i = 0; i < PEERS; i++) {
         char text[64];
 
@@ -330,41 +330,18 @@ TEST(a_peer_that_is_gone_is_told_and_found_again_when_it_returns)
     loop_until(heard_after_a_ping(0));
 }
 
-static void passed(uv_timer_t *timer)
-{
-    *(bool *)timer->data = true;
-}
-
-/* A peer that is off is dialled twice a second in the end. True: this time it was within a fifth.
- */
-static bool is_dialled_at_once(struct stranger *stranger)
-{
-    scope(buffer_fini) struct buffer hello = {0};
-    int lost = sides[0].lost;
-    bool is_late = false;
-    uv_timer_t timer = {.data = &is_late};
-
-    add_hello(&hello, 2, "ours", PEERS_VERSION);
-    loop_until(sides[0].lost > lost);
-    lost = sides[0].lost;
-    uv_timer_init(&loop, &timer);
-    uv_timer_start(&timer, passed, 200, 0);
-    stranger_dial(stranger, (struct bytes){hello.base, hello.len});
-    loop_until(is_late || sides[0].lost > lost);
-    uv_close((uv_handle_t *)&timer, NULL);
-    uv_run(&loop, UV_RUN_NOWAIT);
-    return !is_late;
-}
-
-/* For the loop may have been held up. */
+/* A peer that is off is dialled twice a second in the end. */
 TEST(a_peer_that_speaks_up_again_is_dialled_at_once)
 {
-    bool was = false;
+    scope(buffer_fini) struct buffer hello = {0};
+    int lost;
 
     loop_until(sides[0].lost > 7);
-    for (size_t i = 0; i < 10 && !was; i++)
-        was = is_dialled_at_once(&strangers[i]);
-    ck_assert(was);
+    lost = sides[0].lost;
+    add_hello(&hello, 2, "ours", PEERS_VERSION);
+    stranger_dial(&strangers[0], (struct bytes){hello.base, hello.len});
+    loop_until(sides[0].lost > lost);
+    ck_assert_uint_lt(loop_waited_ms(), 200);
 }
 
 TEST(those_who_connect_and_say_nothing_keep_no_peer_out)

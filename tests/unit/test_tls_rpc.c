@@ -168,7 +168,7 @@ static void be_busy(uv_poll_t *poll, int status, int events)
 
     (void)status, (void)events;
     ck_assert_int_eq(read((int)(intptr_t)poll->data, &byte, 1), 1);
-    usleep(250000); /* What is read after this, in the same go, was kept waiting for so long. */
+    idle_clock_advance(250); /* What is read after this, in the same go, has waited so long. */
 }
 
 /* Those who come in one go: what became of each. */

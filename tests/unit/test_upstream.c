@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "server/manager/core_loop.h"
 #include "server/manager/gateway/upstream_internal.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/free_port.h"
@@ -338,14 +339,31 @@ static void expect_refusal(int client, const char *why)
     ck_assert_msg(strstr(text, why) != NULL, "%s", text);
 }
 
+/* The upstream's clock stands still, except that each reading of it takes one of these steps. */
+enum { STEP_MS = 1000, SHORT_SILENCE_MS = 3 * STEP_MS };
+static atomic_uint steps_left, steps_taken;
+
+__typeof__(core_loop_now_ms) __wrap_core_loop_now_ms;
+
+uint64_t __wrap_core_loop_now_ms(void)
+{
+    if (steps_left > 0) {
+        steps_taken++;
+        steps_left--;
+    }
+    return (uint64_t)steps_taken * STEP_MS;
+}
+
 TEST(a_server_that_stands_still_is_given_up)
 {
     int client, server;
 
-    open_world(300, IDLE_S);
+    open_world(SHORT_SILENCE_MS, IDLE_S);
     client = dial();
     say(client, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     server = accept_one();
+    hear_head(server, head);
+    steps_left = SHORT_SILENCE_MS / STEP_MS;
     expect_refusal(client, "stands still");
     ck_assert(is_ended(server));
     close(client);
@@ -357,13 +375,15 @@ TEST(a_slow_client_is_not_the_server_s_fault)
 {
     int client, server;
 
-    open_world(300, IDLE_S);
+    open_world(SHORT_SILENCE_MS, IDLE_S);
     client = dial();
     say(client, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nabc");
     server = accept_one();
     hear_head(server, head);
     hear(server, text, 3);
-    usleep(900000); /* Three times as long as the server might have been silent. */
+    steps_left = 2 * SHORT_SILENCE_MS / STEP_MS;
+    while (steps_left > 0)
+        usleep(1000);
     say(client, "def");
     hear(server, text, 3);
     ck_assert_str_eq(text, "def");
