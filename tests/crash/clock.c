@@ -2,28 +2,38 @@
  * Loaded into a program (LD_PRELOAD), has its clock CAIS_CLOCK_AHEAD_S seconds ahead of the
  * machine's, or behind it below 0. Steady clocks stay as they are, as on a machine whose clock is
  * wrong.
+ *
+ * With TEST_CLOCK_FILE the clock stands still at that file's modification time, which a test sets.
  */
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
 static time_t ahead_s;
+static const char *file;
 
 __attribute__((constructor)) static void start(void)
 {
     const char *said = getenv("CAIS_CLOCK_AHEAD_S");
 
     ahead_s = said ? atoll(said) : 0;
+    file = getenv("TEST_CLOCK_FILE");
 }
 
 int clock_gettime(clockid_t clock, struct timespec *out)
 {
+    struct stat st;
+
     if (syscall(SYS_clock_gettime, clock, out) != 0)
         return -1;
-    if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
-        out->tv_sec += ahead_s;
+    if (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE)
+        return 0;
+    if (file && stat(file, &st) == 0)
+        *out = st.st_mtim;
+    out->tv_sec += ahead_s;
     return 0;
 }
 

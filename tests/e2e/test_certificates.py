@@ -1,6 +1,6 @@
 """Certificates that live for seconds are renewed while the cluster serves, and nobody notices."""
-import datetime
 import json
+import os
 import subprocess
 import threading
 import time
@@ -20,6 +20,33 @@ def cluster(tmp_path):
     made = managers.Managers(tmp_path)
     yield made
     made.end()
+
+
+class Clock:
+    """The time of day of all nodes. It stands still, so a certificate ends when the test says so, however slow the machine is."""
+
+    def __init__(self, cluster):
+        self.cluster, self.file, self.now = cluster, cluster.path / "clock", int(time.time())
+        self.file.touch()
+        self.advance(0)
+        for name in ("m1", "m2", "m3", "w9"):
+            cluster.environment[name] = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"),
+                                         "TEST_CLOCK_FILE": str(self.file)}
+
+    def advance(self, seconds):
+        self.now += seconds
+        os.utime(self.file, (self.now, self.now))
+
+    def renew(self, *names):
+        """Go to the last second of these nodes' certificates, and wait for the next ones."""
+        before = {name: renewals(self.cluster, name) for name in names}
+        self.advance(LIFE_S - 1)
+        harness.wait_until("each is renewed", lambda: all(renewals(self.cluster, name) > before[name] for name in names))
+
+
+@pytest.fixture
+def clock(cluster):
+    return Clock(cluster)
 
 
 def start_three(cluster, life=f"{LIFE_S}s", more=()):
@@ -77,15 +104,11 @@ def managers_list(cluster, beside):
     return json.loads(subprocess.run(words, check=True, stdout=subprocess.PIPE, timeout=harness.HANG_S).stdout)["managers"]
 
 
-def wait_run_out(end):
-    harness.wait_until("what is stored has run out", lambda: time.time() > end + 1)
-
-
-def stop_until_run_out(cluster, name):
+def stop_m3_until_run_out(cluster, clock):
     """Not killed, as the state that it has just been given must be there later: with it comes the authority."""
-    end = cluster.status(name)["certificate_ends"]
-    cluster.stop(name)
-    wait_run_out(end)
+    cluster.stop("m3")
+    for _ in range(2):
+        clock.renew("m1", "m2")
 
 
 def start_worker(cluster, *more):
@@ -93,15 +116,16 @@ def start_worker(cluster, *more):
     harness.wait_until("the worker is registered", lambda: "worker.registered" in cluster.log("w9"))
 
 
-def test_they_are_renewed_under_load_and_no_connection_breaks(cluster):
+def test_they_are_renewed_under_load_and_no_connection_breaks(cluster, clock):
     start_three(cluster, more=("--election-timeout-ms", 1500))  # A busy machine is to cause no election.
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
     wait_connected(cluster)
     before = {name: (cluster.log(name), cluster.status(name)["term"]) for name in cluster.children}
     with Writer(cluster) as writer:
-        harness.wait_until("each was renewed some times", lambda: writer.failed or writer.written > 20 and renewals(cluster, "w9") >= RENEWALS and all(
-            renewals(cluster, name) - before[name][0].count("certificate.renewed") >= RENEWALS
-            for name in cluster.children))
+        for _ in range(RENEWALS):
+            clock.renew("m1", "m2", "m3", "w9")
+            written = writer.written
+            harness.wait_until("all take writes", lambda: writer.failed or writer.written > written + 6)
     assert writer.failed == []
     for name, (said, term) in before.items():
         new = cluster.log(name)[len(said):]
@@ -138,24 +162,22 @@ def test_those_of_ten_years_serve_on_and_are_replaced_once_they_are_to_live_for_
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
 
 
-def test_the_list_and_the_status_say_when_each_ends(cluster):
+def test_the_list_and_the_status_say_when_each_ends(cluster, clock):
     start_three(cluster, "10m")
     ends = {name: cluster.status(name)["certificate_ends"] for name in cluster.children}
-    now = datetime.datetime.now().timestamp()
-    assert all(now + 500 < end <= now + 600 for end in ends.values())
+    assert set(ends.values()) == {clock.now + 600}
     for name in cluster.children:  # Whoever is asked: the leader knows.
         harness.wait_until("the leader was told", lambda: {m["name"]: int(m.get("certificateEndsAt", 0))
                                                            for m in managers_list(cluster, name)} == ends)
 
 
-def test_a_cluster_that_was_off_for_longer_than_they_live_comes_back_by_itself(cluster):
+def test_a_cluster_that_was_off_for_longer_than_they_live_comes_back_by_itself(cluster, clock):
     start_three(cluster)
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
-    end = max(cluster.status(name)["certificate_ends"] for name in cluster.children)
     cluster.kill_worker("w9")
     for name in list(cluster.children):
         cluster.stop(name)
-    wait_run_out(max(end, time.time() + LIFE_S))
+    clock.advance(2 * LIFE_S)
     for name in ("m1", "m2", "m3"):
         cluster.again(name)
     cluster.leader()
@@ -166,14 +188,14 @@ def test_a_cluster_that_was_off_for_longer_than_they_live_comes_back_by_itself(c
     start_worker(cluster)  # Its key is known: no token is needed.
 
 
-def test_one_that_was_off_for_longer_comes_back_too_unless_it_was_removed(cluster):
+def test_one_that_was_off_for_longer_comes_back_too_unless_it_was_removed(cluster, clock):
     start_three(cluster)
-    stop_until_run_out(cluster, "m3")
+    stop_m3_until_run_out(cluster, clock)
     cluster.again("m3")
     harness.wait_until("it is heard and leads or follows", lambda: cluster.quiet("m3").get("leader", 0) != 0)
     assert "certificate.expired" in cluster.log("m3")
     assert "certificate has expired" in "".join(map(cluster.log, cluster.children))  # Nobody took it until then.
-    stop_until_run_out(cluster, "m3")
+    stop_m3_until_run_out(cluster, clock)
     leader = cluster.leader()
     subprocess.run([str(harness.CAIS), "managers", "remove", "m3", "--dir", str(cluster.path / leader)], check=True,
                    stdout=subprocess.DEVNULL, timeout=harness.HANG_S)
