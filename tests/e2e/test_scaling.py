@@ -22,11 +22,16 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     register(ecs, "sleep 600")
     ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=0)
     scaling.register_scalable_target(**WEB, MinCapacity=0, MaxCapacity=1)
-    soon = datetime.datetime.now(ZoneInfo("Asia/Tokyo")) + datetime.timedelta(seconds=4)
-    scaling.put_scheduled_action(**WEB, ScheduledActionName="soon", Schedule=f"at({soon:%Y-%m-%dT%H:%M:%S})",
-                                 Timezone="Asia/Tokyo", ScalableTargetAction={"MinCapacity": 2, "MaxCapacity": 3})
-    leader = lab.leader()
-    wait_until("it is almost due", lambda: soon.replace(microsecond=0).timestamp() - time.time() < 0.3, every=0.02)
+
+    def put_ahead():
+        """A time that has passed when the manager gets it never comes."""
+        due = int(time.time()) + 4
+        at = f"at({datetime.datetime.fromtimestamp(due, ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M:%S})"
+        scaling.put_scheduled_action(**WEB, ScheduledActionName="soon", Schedule=at, Timezone="Asia/Tokyo",
+                                     ScalableTargetAction={"MinCapacity": 2, "MaxCapacity": 3})
+        return time.time() < due and due
+    due, leader = wait_until("an action is ahead", put_ahead), lab.leader()
+    wait_until("it is almost due", lambda: due - time.time() < 0.3, every=0.02)
     lab.cais("kill", leader)
     wait_until("two tasks", lambda: lab.service()["runningCount"] == 2)
     (target,) = scaling.describe_scalable_targets(ServiceNamespace="ecs")["ScalableTargets"]
