@@ -90,6 +90,10 @@ def is_in_gate(file):
     return re.search(r"^pytestmark = .*pytest\.mark\.gate", file.read_text(), re.M) is not None
 
 
+def second_tier_files():
+    return [file for file in e2e_files() if not is_in_gate(file)]
+
+
 # ---- the gate: one sanitized build, and Debian's packages only
 
 
@@ -201,7 +205,7 @@ def second_tier(run):
             simulator(run)
             run.check("types of the console's tests", [ROOT / "tests/console/check", run.build / "browser"])
             benchmarks(run)
-        release_e2e(run, e2e_files())
+        release_e2e(run, second_tier_files())
     ctest(run, "threads", "tsan", ["-L", "^threads$"])
     package(run)
 
@@ -254,7 +258,7 @@ def run_matching_e2e(run, pattern):
     tests = matching_e2e(pattern, filter(is_in_gate, e2e_files()))
     if tests and build(run, "asan", GATE_E2E_TARGETS):
         gate_e2e(run, tests)
-    tests = matching_e2e(pattern, (file for file in e2e_files() if not is_in_gate(file)))
+    tests = matching_e2e(pattern, second_tier_files())
     if tests:
         release_e2e(run, tests)
 
