@@ -271,6 +271,27 @@ TEST(a_killed_haproxy_comes_back)
     until_answers(PORT, ONE);
 }
 
+/* Its first start only warns about a listener, and is killed. */
+TEST(a_haproxy_that_is_killed_while_it_starts_has_refused_nothing)
+{
+    scope(text_free) char *real = proxy_program();
+    scope(text_free) char *path = mem_format("%s:%s", scratch, getenv("PATH"));
+    FILE *script = fopen(scratch_path("haproxy"), "we");
+
+    fprintf(script,
+            "#!/bin/sh\n"
+            "mkdir $0.ran 2>/dev/null || exec %s \"$@\"\n"
+            "echo \"[WARNING] parsing [$(grep -Hnm1 '^frontend l' $0.cfg | cut -d: -f1,2)]\" >&2\n"
+            "kill -9 $$\n",
+            real);
+    fchmod(fileno(script), 0700);
+    fclose(script);
+    setenv("PATH", path, 1);
+    node_use(node, 1, with(ONE, 0, false));
+    until_answers(PORT, ONE);
+    ck_assert_int_eq(access(scratch_path("haproxy.ran"), F_OK), 0);
+}
+
 /* As `cais lab fail-zone` and `lab down` do it; the node is none the wiser. */
 TEST(a_power_cut_takes_haproxy_too)
 {

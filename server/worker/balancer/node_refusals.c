@@ -94,7 +94,15 @@ static void add_refusal(struct node *node, const Balancer__Listener *listener, c
         mem_format("HAProxy refuses the listener: %.*s", (int)strcspn(words, "\n"), words);
 }
 
-/* HAProxy says "parsing [FILE:LINE] : words", maybe for several lines. */
+static bool is_in_alert(const char *log, const char *at)
+{
+    const char *newline = memrchr(log, '\n', (size_t)(at - log));
+
+    return strncmp(newline ? newline + 1 : log, "[ALERT]", strlen("[ALERT]")) == 0;
+}
+
+/* HAProxy says "[ALERT] ... parsing [FILE:LINE] : words", maybe for several lines. A warning has
+ * the same form and refuses nothing: HAProxy may have been killed, or be slow. */
 bool node_learn_refusal(struct node *node)
 {
     static const char before[] = "/" PROXY_FILE ":";
@@ -112,6 +120,8 @@ bool node_learn_refusal(struct node *node)
             listener_at(buffer_text(&node->file), strtoul(at + strlen(before), &end, 10));
 
         at = end;
+        if (!is_in_alert(buffer_text(&log), at))
+            continue;
         for (size_t i = 0; i < node->configuration->n_listeners && listener; i++) {
             if (node->configuration->listeners[i]->seq != listener)
                 continue;
