@@ -64,9 +64,11 @@ static void bound_by_buffer(const char *text, struct log_bounds *out)
 
 int log_options_bounds(const Ecs__LogConfiguration *asked, struct log_bounds *out)
 {
+    bool is_awslogs =
+        asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__awslogs;
     int worst = 0;
 
-    *out = (struct log_bounds){FILE_BYTES, FILES};
+    *out = (struct log_bounds){.max_bytes = FILE_BYTES, .max_files = FILES};
     for (size_t i = 0; asked && i < asked->n_options; i++) {
         const char *key = asked->options[i]->key ? asked->options[i]->key : "";
         const char *value = asked->options[i]->value ? asked->options[i]->value : "";
@@ -76,9 +78,13 @@ int log_options_bounds(const Ecs__LogConfiguration *asked, struct log_bounds *ou
 
         if (r != 0)
             worst = r;
-        if (strcmp(key, "max-buffer-size") == 0 && asked->has_log_driver &&
-            asked->log_driver == ECS__LOG_DRIVER__VALUE__awslogs)
+        if (is_awslogs && strcmp(key, "max-buffer-size") == 0)
             bound_by_buffer(value, out);
+        if (is_awslogs && strcmp(key, "mode") == 0)
+            out->blocking = strcmp(value, "blocking") == 0;
     }
+    /* The agent holds back an unfinished event. In small files that could block its own end. */
+    if (out->blocking && out->max_bytes < FILE_BYTES)
+        out->max_bytes = FILE_BYTES;
     return worst;
 }

@@ -1,9 +1,10 @@
 /*
  * The options of `logConfiguration` that limit how much of a container's logs is kept: Docker's
- * max-size ("10m") and max-file, and for awslogs max-buffer-size. Pure.
+ * max-size ("10m") and max-file, and for awslogs max-buffer-size and mode. Pure.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/ecs.pb-c.h"
@@ -16,6 +17,7 @@ enum log_options_outcome {
 struct log_bounds {
     uint64_t max_bytes; /* Per file. */
     uint32_t max_files; /* Per stream. */
+    bool blocking;      /* No file is removed before the managers have its lines. */
 };
 
 /* Read the limits of a container; asked may be NULL. Returns 0 or LOG_OPTIONS_*. An option that is

@@ -59,7 +59,7 @@ def test_lines_wait_while_no_manager_is_there_and_what_does_not_fit_is_counted(l
         "name": "main", "image": "busybox", "memory": 64,
         "command": ["sh", "-c", f"echo 0; until [ -e {go} ]; do sleep 0.1; done; seq {count}"],
         "logConfiguration": log_load.log_configuration(
-            "/waits", **{"awslogs-stream-prefix": "web", "mode": "blocking", "max-buffer-size": "64k"})}])
+            "/waits", **{"awslogs-stream-prefix": "web", "max-buffer-size": "64k"})}])
     task = ecs.run_task(taskDefinition="waits")["tasks"][0]["taskArn"].rsplit("/", 1)[1]
     first, = wait_until("the first line is there", lambda: list(log_load.events(lab, "/waits")))
     assert first["logStreamName"] == f"web/main/{task}"
@@ -83,6 +83,28 @@ def test_lines_wait_while_no_manager_is_there_and_what_does_not_fit_is_counted(l
     assert dropped > 0 and found[-1]["timestamp"] <= back_ms
     wait_until("the worker's log has the same count", lambda: dropped == sum(
         int(lines) for log in lab.directory.glob("w*/log") for lines in re.findall(r"logs.behind lines=(\d+)", log.read_text())))
+
+
+def test_a_blocking_container_waits_for_the_managers_and_loses_no_line(lab):
+    go, count = lab.directory / "go-blocking", 500  # Lines of 100 kB: more than its files hold.
+    ecs = lab.client()
+    ecs.create_cluster()
+    ecs.register_task_definition(family="blocks", containerDefinitions=[{
+        "name": "main", "image": "busybox", "memory": 64,
+        "command": ["sh", "-c", f"echo 0; until [ -e {go} ]; do sleep 0.1; done; seq -f %-100000g {count}"],
+        "logConfiguration": log_load.log_configuration("/blocks", **{"mode": "blocking", "max-buffer-size": "64k"})}])
+    task = ecs.run_task(taskDefinition="blocks")["tasks"][0]["taskArn"].rsplit("/", 1)[1]
+    wait_until("the first line is there", lambda: list(log_load.events(lab, "/blocks")))
+    managers = lab.managers()
+    for name in managers:
+        lab.cais("kill", name)
+    go.touch()
+    wait_until("its files are nearly full", lambda: sum(
+        path.stat().st_size for path in lab.directory.glob(f"w*/*/{task}/main.stdout*.log")) > 28 << 20)
+    for name in managers:
+        lab.cais("start", name)
+    wait_until("it has ended, and all is sent", lambda: not list(lab.directory.glob(f"w*/shipping/{task}")))
+    assert [event["message"].strip() for event in log_load.events(lab, "/blocks")] == list(map(str, range(count + 1)))
 
 
 def test_no_line_is_missed_or_shown_twice_while_a_worker_a_zone_and_the_leader_go(lab):

@@ -186,10 +186,15 @@ static void tell_lost(struct log_file *file)
         file->lost = lost;
 }
 
+static uint64_t used(const struct log_file *file)
+{
+    return file->size > file->marks_size ? file->size : file->marks_size;
+}
+
 /* How many bytes of the text belong in the present file; 0: begin a new one. */
 static size_t fitting(const struct log_file *file, const char *text, size_t len)
 {
-    uint64_t size = file->size > file->marks_size ? file->size : file->marks_size;
+    uint64_t size = used(file);
     uint64_t room = size < file->max_bytes ? file->max_bytes - size : 0;
     uint64_t most = size < 2 * file->max_bytes ? 2 * file->max_bytes - size : 0;
     const char *end;
@@ -222,6 +227,21 @@ void log_file_write(struct log_file *file, const char *text, size_t len)
         text += now;
         len -= now;
     }
+}
+
+uint64_t log_file_next_removal(const struct log_file *file, uint64_t room)
+{
+    uint64_t kept = 0;
+    char name[NAME_BYTES];
+    struct stat st;
+
+    if (file->max_bytes == 0 || used(file) + room <= file->max_bytes)
+        return 0;
+    for (uint32_t age = 0; age + 1 < file->max_files; age++) {
+        name_of(file, age, name);
+        kept += stat(name, &st) == 0 ? (uint64_t)st.st_size : 0;
+    }
+    return file->position > kept ? file->position - kept : 0;
 }
 
 size_t log_file_tail(const struct log_file *file, uint64_t from, char *out, size_t size)

@@ -45,6 +45,10 @@ void log_file_keep_marks(struct log_file *file, uint64_t (*now_ms)(void));
 
 void log_file_write(struct log_file *file, const char *text, size_t len);
 
+/* If the newest file has less room than this: how many bytes the output had up to the end of the
+ * file that the next rotation removes. 0: it has the room, or no file would be removed. */
+uint64_t log_file_next_removal(const struct log_file *file, uint64_t room);
+
 /* Read the end of what was written behind the first `from` bytes of the newest file. Fills out,
  * returns the count of bytes. */
 size_t log_file_tail(const struct log_file *file, uint64_t from, char *out, size_t size);

@@ -4,17 +4,20 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "server/worker/clock.h"
 #include "server/worker/logs/log_journal.h"
+#include "server/worker/logs/shipping.h"
 #include "server/worker/release.h"
 
 enum {
     READ_BYTES = 16 << 10,
-    PIPE_BYTES = 64 << 10, /* The kernel's default. */
+    PIPE_BYTES = 64 << 10,           /* The kernel's default. */
+    RESERVE_BYTES = 16 * PIPE_BYTES, /* For what is in a blocked pipe when its container exits. */
 };
 
 static struct log_sink *open_sink(const Supervise__Log *log, const struct log_source *source)
@@ -50,6 +53,8 @@ int log_stream_open(struct log_stream *stream, const Supervise__Log *log,
     if (log && log->driver == SUPERVISE__LOG_DRIVER__SHIPPED)
         log_file_keep_marks(&stream->file, clock_wall_ms);
     stream->sink = open_sink(log, source);
+    stream->source = *source;
+    stream->may_block = log && log->blocking;
     return 0;
 }
 
@@ -77,4 +82,16 @@ void log_stream_take(struct log_stream *stream)
         if (stream->sink)
             stream->sink->write(stream->sink, text, (size_t)n);
     }
+}
+
+/* A supervisor runs in its task's directory, two levels below the worker's. */
+bool log_stream_check_blocked(struct log_stream *stream)
+{
+    const struct log_source *source = &stream->source;
+    uint64_t removed = stream->may_block ? log_file_next_removal(&stream->file, RESERVE_BYTES) : 0;
+
+    stream->is_blocked =
+        removed > 0 && removed > shipping_position("../..", source->task_id, source->container,
+                                                   strcmp(source->name, "stderr") == 0);
+    return stream->is_blocked;
 }

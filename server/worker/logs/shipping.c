@@ -100,6 +100,21 @@ void shipping_end(const char *dir, const char *task_id)
     unlink(path);
 }
 
+uint64_t shipping_position(const char *dir, const char *task_id, const char *container, bool errors)
+{
+    Supervise__Shipping *shipping;
+    uint64_t position = UINT64_MAX;
+
+    if (shipping_read(dir, task_id, &shipping) != 0)
+        return position;
+    for (size_t i = 0; i < shipping->n_outputs; i++)
+        if (!shipping->outputs[i]->errors == !errors &&
+            strcmp(shipping->outputs[i]->container, container) == 0)
+            position = shipping->outputs[i]->position;
+    supervise__shipping__free_unpacked(shipping, NULL);
+    return position;
+}
+
 bool shipping_is_under_way(const char *dir, const char *task_id)
 {
     scope(text_free) char *path = mem_format("%s/shipping/%s", dir, task_id);

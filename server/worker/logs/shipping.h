@@ -22,6 +22,11 @@ int shipping_read(const char *dir, const char *task_id, Supervise__Shipping **ou
 int shipping_write(const char *dir, const Supervise__Shipping *shipping);
 void shipping_end(const char *dir, const char *task_id);
 
+/* How many bytes of an output the managers are known to have. It lags by one call. UINT64_MAX:
+ * nobody sends this output. */
+uint64_t shipping_position(const char *dir, const char *task_id, const char *container,
+                           bool errors);
+
 /* Has this task lines that are not known to be sent? */
 bool shipping_is_under_way(const char *dir, const char *task_id);
 

@@ -79,6 +79,7 @@ Supervise__Log *spec_log(const Ecs__LogConfiguration *asked, const Ecs__LogConfi
     log_options_bounds(routed ? NULL : asked, &bounds); /* FireLens's options are the router's. */
     log->max_bytes = bounds.max_bytes;
     log->max_files = bounds.max_files;
+    log->blocking = bounds.blocking;
     if (asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__journald)
         log->driver = SUPERVISE__LOG_DRIVER__JOURNAL;
     if (asked && asked->has_log_driver && asked->log_driver == ECS__LOG_DRIVER__VALUE__awslogs)

@@ -104,7 +104,7 @@ static int open_files(struct container *container)
 void container_take_logs(struct container *container)
 {
     for (int i = 0; i < CONTAINER_LOGS; i++)
-        if (container->logs[i].ends[0] >= 0)
+        if (container->logs[i].ends[0] >= 0 && !container->logs[i].is_blocked)
             log_stream_take(&container->logs[i]);
     container_driver_run(container);
 }
@@ -349,6 +349,9 @@ bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next
 {
     bool news;
 
+    for (int i = 0; i < CONTAINER_LOGS; i++)
+        if (log_stream_check_blocked(&container->logs[i]))
+            sooner(next_ms, now_ms + LOG_BLOCKED_MS);
     sooner(next_ms, container_driver_due_ms(container, now_ms));
     if (!container->main.pid) {
         if (container_is_waiting(container) && container->tell_wait_ms > now_ms)
@@ -400,6 +403,8 @@ static enum container_event main_exited(struct container *container, int code)
         kill_rest(container);
     launch_kill(&container->check);
     health_end(&container->health);
+    for (int i = 0; i < CONTAINER_LOGS; i++)
+        container->logs[i].is_blocked = false; /* Its last lines fit into the files' reserve. */
     container_take_logs(container);
     container_driver_flush(container);
     container->main.pid = 0;

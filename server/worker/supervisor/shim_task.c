@@ -485,8 +485,7 @@ size_t shim_task_poll(const struct shim_task *task, struct pollfd out[SHIM_TASK_
 
     for (size_t i = 0; i < task->count && i < LIMIT_CONTAINERS; i++) {
         for (int log = 0; log < CONTAINER_LOGS; log++)
-            out[count++] =
-                (struct pollfd){.fd = task->containers[i].logs[log].ends[0], .events = POLLIN};
+            out[count++] = log_stream_poll(&task->containers[i].logs[log]);
         out[count++] = oom_watch_poll(&task->containers[i].oom);
         out[count++] = container_driver_poll(&task->containers[i]);
     }
