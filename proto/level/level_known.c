@@ -26,6 +26,8 @@
 #include "proto/state.pb-c.h"
 
 static const struct level_row rows[] = {
+    {&state__topic_message__descriptor, "resume_ms", 3},
+    {&state__topic_message__descriptor, "resume_after", 3},
     {&command__pass_over__descriptor, NULL, 2},
     {&state__passed_entry__descriptor, NULL, 2},
     {&command__delete_task_definitions__descriptor, NULL, 2},

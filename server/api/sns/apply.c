@@ -233,7 +233,7 @@ static int publish(struct apply *a, const Command__ChangeTopic *body)
     return err_up(publish_one(
         a, &(struct publication){arn, body->ids[0], request->subject, request->message,
                                  request->message_structure && *request->message_structure,
-                                 request->message_attributes, request->n_message_attributes}));
+                                 request->message_attributes, request->n_message_attributes, 1}));
 }
 
 static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
@@ -261,11 +261,11 @@ static int publish_batch(struct apply *a, const Command__ChangeTopic *body)
         results[i].id = entry->id;
         results[i].message_id = body->ids[i];
         list[i] = &results[i];
-        r = publish_one(
-            a, &(struct publication){request->topic_arn, body->ids[i], entry->subject,
-                                     entry->message ? entry->message : "",
-                                     entry->message_structure && *entry->message_structure,
-                                     entry->message_attributes, entry->n_message_attributes});
+        r = publish_one(a, &(struct publication){
+                               request->topic_arn, body->ids[i], entry->subject,
+                               entry->message ? entry->message : "",
+                               entry->message_structure && *entry->message_structure,
+                               entry->message_attributes, entry->n_message_attributes, count});
     }
     if (r != 0)
         return out_up(r);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "proto/limits/sns.h"
-#include "server/api/events/content/pattern.h"
 
 #define ACCURACY 0.000005 /* SNS compares five digits behind the point. */
 
@@ -54,12 +53,49 @@ static json_t *attributes_of(const State__TopicMessage *message)
     return object;
 }
 
-bool filter_wants(const char *policy, bool of_body, const State__TopicMessage *message)
+/* Null, which fits no policy, if it is no JSON. */
+static json_t *body_of(const State__TopicMessage *message)
+{
+    json_t *body = json_loads(message->message, 0, NULL);
+
+    return body ? body : json_null();
+}
+
+void filter_input_fini(struct filter_input *input)
+{
+    json_decref(input->attributes);
+    json_decref(input->body);
+}
+
+/* ---- matching */
+
+enum pattern_fit filter_match(const char *policy, bool of_body, struct filter_input *input,
+                              size_t most, size_t *steps)
 {
     const struct pattern_dialect dialect = dialect_of(of_body);
-    scope(document_free) json_t *tree = json_loads(policy, 0, NULL);
-    scope(document_free) json_t *object =
-        of_body ? json_loads(message->message, 0, NULL) : attributes_of(message);
+    const State__TopicMessage *message = input->message;
+    json_t **object = of_body ? &input->body : &input->attributes;
+    scope(document_free) json_t *tree = NULL;
 
-    return event_pattern_fits(&dialect, tree, object);
+    *steps += strlen(policy);
+    if (!*object) {
+        size_t body_len = strlen(message->message);
+
+        *steps += of_body ? body_len : state__topic_message__get_packed_size(message) - body_len;
+    }
+    if (*steps > most)
+        return PATTERN_TOO_COSTLY;
+    if (!*object)
+        *object = of_body ? body_of(message) : attributes_of(message);
+    tree = json_loads(policy, 0, NULL);
+    return event_pattern_match_within(&dialect, tree, *object, most, steps);
+}
+
+bool filter_wants(const char *policy, bool of_body, const State__TopicMessage *message)
+{
+    struct filter_input input = {.message = message};
+    enum pattern_fit fit = filter_match(policy, of_body, &input, SIZE_MAX, &(size_t){0});
+
+    filter_input_fini(&input);
+    return fit == PATTERN_FITS;
 }

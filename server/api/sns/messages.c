@@ -2,12 +2,13 @@
 #include "server/api/sns/messages.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "proto/limits/sns.h"
 #include "server/api/sns/attributes.h"
+#include "server/api/sns/fan_out.h"
 #include "server/api/sns/names.h"
 #include "server/api/sns/publish_write.h"
-#include "server/api/sns/to_queue.h"
 
 /* ---- how many wait */
 
@@ -64,6 +65,22 @@ static int note_dropped(struct apply *a, const char *topic)
 
 /* ---- to add and remove one */
 
+int messages_put(struct apply *a, State__TopicMessage *record)
+{
+    int r = record->seq ? 0 : apply_next_seq(a, COUNTER_MESSAGE, &record->seq);
+
+    if (r == 0)
+        r = table_put_topic_message(a->txn, record);
+    return r < 0 ? err_up(r) : err_up(count(a, record, true));
+}
+
+int messages_remove(struct apply *a, const State__TopicMessage *record)
+{
+    int r = table_del_topic_message(a->txn, record->seq);
+
+    return r < 0 ? err_up(r) : err_up(count(a, record, false));
+}
+
 /* The record has all but its number and time. */
 static int add(struct apply *a, State__TopicMessage *record)
 {
@@ -75,11 +92,7 @@ static int add(struct apply *a, State__TopicMessage *record)
         r = note_dropped(a, record->topic);
         return r < 0 ? err_up(r) : PUBLISH_FULL;
     }
-    if (r == 0)
-        r = apply_next_seq(a, COUNTER_MESSAGE, &record->seq);
-    if (r == 0)
-        r = table_put_topic_message(a->txn, record);
-    return r < 0 ? err_up(r) : err_up(count(a, record, true));
+    return r < 0 ? err_up(r) : err_up(messages_put(a, record));
 }
 
 int messages_end(struct apply *a, uint64_t seq)
@@ -87,10 +100,9 @@ int messages_end(struct apply *a, uint64_t seq)
     scope(topic_message_record_free) State__TopicMessage *record = NULL;
     int r = table_topic_message(a->txn, seq, &record);
 
-    if (r != 0)
+    if (r != 0 || is_for_queues(record))
         return r < 0 ? err_up(r) : 0;
-    r = table_del_topic_message(a->txn, seq);
-    return r < 0 ? err_up(r) : err_up(count(a, record, false));
+    return err_up(messages_remove(a, record));
 }
 
 int messages_ask(struct apply *a, const State__Subscription *subscription, const char *id)
@@ -103,27 +115,39 @@ int messages_ask(struct apply *a, const State__Subscription *subscription, const
     return out_up(add(a, &record));
 }
 
-struct fan_out {
-    struct apply *a;
-    const State__TopicMessage *message;
-    bool is_awaited; /* By a subscription to which the leader delivers. */
-};
-
-static int offer(void *context, const State__Subscription *record)
+/* Is there a subscription to which the leader delivers? */
+static int find_awaiting(void *context, const State__Subscription *record)
 {
-    struct fan_out *fan_out = context;
+    bool *is_awaited = context;
 
-    if (protocol_is_queue(record->protocol))
-        return err_up(deliver_to_queue(fan_out->a, record, fan_out->message));
-    if (record->confirmed_ms != 0)
-        fan_out->is_awaited = true;
-    return WALK_ON;
+    *is_awaited = !protocol_is_queue(record->protocol) && record->confirmed_ms != 0;
+    return *is_awaited ? WALK_STOP : WALK_ON;
+}
+
+/* From level 3 on a message that has found room may be stored twice: for the queues that one
+ * command does not reach, and for the leader. Without room, queues still get it, at once. */
+static int distribute(struct apply *a, State__TopicMessage *record, size_t reserved)
+{
+    bool is_awaited = false, has_room;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r == 0 && reserved == 0)
+        r = messages_room(a, record->topic, 1, state__topic_message__get_packed_size(record));
+    if (r < 0)
+        return err_up(r);
+    has_room = r == 0 && level >= 3;
+    r = fan_out_begin(a, record, has_room ? MAX(reserved, 1) : 0);
+    if (r == 0)
+        r = table_subscriptions(a->txn, record->topic, "", false, find_awaiting, &is_awaited);
+    if (r < 0 || !is_awaited)
+        return err_up(r);
+    return has_room ? err_up(messages_put(a, record)) : out_up(add(a, record));
 }
 
 int sns_publish(struct apply *a, const struct publication *publication)
 {
     State__TopicMessage record = STATE__TOPIC_MESSAGE__INIT;
-    struct fan_out fan_out = {.a = a, .message = &record};
     scope(topic_record_free) State__Topic *topic = NULL;
     struct topic_reference reference;
     int r;
@@ -141,6 +165,5 @@ int sns_publish(struct apply *a, const struct publication *publication)
     record.structured = publication->structured;
     record.attributes = publication->attributes;
     record.n_attributes = publication->attribute_count;
-    r = table_subscriptions(a->txn, reference.topic, "", false, offer, &fan_out);
-    return r == 0 && fan_out.is_awaited ? out_up(add(a, &record)) : err_up(r);
+    return out_up(distribute(a, &record, publication->reserved));
 }

@@ -3,7 +3,7 @@
  *
  * A message that sns_publish() takes is part of the replicated state, so it is as durable as what
  * else the command changes. The leader delivers it (server/manager/notifications) to whoever is
- * subscribed by then, and removes it after that. Queues that are subscribed get it at once.
+ * subscribed by then, and removes it after that. Queues get it by fan_out.h.
  */
 #pragma once
 
@@ -23,6 +23,7 @@ struct publication {
     bool structured; /* The message is a JSON object with a text for each protocol. */
     Sns__MessageAttribute **attributes;
     size_t attribute_count;
+    size_t reserved; /* For how many messages the caller has asked messages_room(), or 0. */
 };
 
 /* Publish at the command's time. Writes at once, so call it where the command is not refused any

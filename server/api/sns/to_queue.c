@@ -2,7 +2,6 @@
 
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/envelope.h"
-#include "server/api/sns/filter.h"
 #include "server/api/sns/names.h"
 #include "server/api/sqs/bounds.h"
 #include "server/api/sqs/send_write.h"
@@ -77,12 +76,11 @@ static int send_wrapped(struct apply *a, const char *queue_arn, const char *topi
 int deliver_to_queue(struct apply *a, const State__Subscription *to,
                      const State__TopicMessage *message)
 {
-    const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
     scope(text_free) char *topic = NULL, *text = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || (filter && !filter_wants(filter, subscription_filters_body(to), message)))
+    if (r < 0)
         return err_up(r);
     topic = topic_arn(settings, to->topic);
     text = envelope_text(message, to->protocol);

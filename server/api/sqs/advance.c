@@ -3,6 +3,7 @@
  * not hold up a turn. */
 #include <errno.h>
 
+#include "server/api/sns/fan_out.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/apply.h"
 
@@ -66,6 +67,10 @@ static int fire(struct apply *a, const struct queue_timer *timer, size_t *steps)
 
     if (timer->kind == TIMER_TOKEN)
         return err_up(table_del_queue_token(a->txn, &timer->token));
+    if (timer->kind == TIMER_FAN_OUT) {
+        *steps = 0; /* It takes a command's whole share of time. */
+        return err_up(fan_out_resume(a, timer));
+    }
     r = store_by_seq(a, timer->queue_seq, &store);
     if (r == 0)
         r = timer->kind == TIMER_MESSAGE ? show(&store, timer->message_seq)

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "server/api/sns/fan_out.h"
+#include "server/api/sns/tables.h"
 #include "server/api/sqs/api.h"
 #include "server/api/sqs/tables_write.h"
 #include "server/api/state/tables_check_internal.h"
@@ -203,6 +205,13 @@ static int each_token(void *context, struct txn *txn, struct bytes key, struct b
     return render_up(expect_timer(c, &timer));
 }
 
+static int each_topic_message(void *context, const State__TopicMessage *record)
+{
+    const struct queue_timer timer = fan_out_timer(record);
+
+    return is_for_queues(record) ? render_up(expect_timer(context, &timer)) : 0;
+}
+
 static int compare_totals(struct queues_check *c)
 {
     static const enum table tables[] = {TABLE_QUEUE,       TABLE_QUEUE_MESSAGE, TABLE_QUEUE_BODY,
@@ -233,6 +242,8 @@ int check_queues(struct tables_check *check)
 
     if (r == 0 && !check->text)
         r = record_walk(check->txn, TABLE_QUEUE_TOKEN, &none, 0, each_token, &c);
+    if (r == 0 && !check->text)
+        r = table_topic_messages(check->txn, 0, each_topic_message, &c);
     if (r == 0 && !check->text)
         r = compare_totals(&c);
     return err_up(r);

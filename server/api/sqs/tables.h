@@ -78,6 +78,7 @@ enum queue_timer_kind {
     TIMER_MESSAGE, /* It becomes visible. */
     TIMER_UPKEEP,  /* Of a queue: QueueCount.upkeep_ms. */
     TIMER_TOKEN,   /* It is forgotten. */
+    TIMER_FAN_OUT, /* A topic's message goes to more queues (sns/fan_out.h). */
 };
 
 struct queue_timer {

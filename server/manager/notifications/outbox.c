@@ -102,6 +102,9 @@ static int add_message(void *context, const State__TopicMessage *record)
     struct outbox *outbox = context;
     struct box *box = find_box(outbox, record->topic);
 
+    outbox->last_seq = record->seq;
+    if (record->resume_ms != 0) /* Apply delivers it, to queues. */
+        return WALK_ON;
     if (!box) {
         outbox->boxes = mem_resize(outbox->boxes, outbox->count + 1, sizeof *outbox->boxes);
         box = &outbox->boxes[outbox->count++];
@@ -109,7 +112,6 @@ static int add_message(void *context, const State__TopicMessage *record)
     }
     box->messages = message_room(box->messages, box->count, sizeof *box->messages);
     box->messages[box->count++] = record->seq;
-    outbox->last_seq = record->seq;
     return WALK_ON;
 }
 

@@ -34,6 +34,11 @@ enum pattern_fit {
 enum pattern_fit event_pattern_match(const struct pattern_dialect *dialect, const json_t *pattern,
                                      const json_t *object);
 
+/* The same, and adds its steps to *steps. It is also too costly once these are more than `most`. */
+enum pattern_fit event_pattern_match_within(const struct pattern_dialect *dialect,
+                                            const json_t *pattern, const json_t *object,
+                                            size_t most, size_t *steps);
+
 /* Whether that is PATTERN_FITS. */
 bool event_pattern_fits(const struct pattern_dialect *dialect, const json_t *pattern,
                         const json_t *object);

@@ -21,14 +21,14 @@ enum { MATCH_STEPS = 4 << 20, STEP_BYTES = 16 };
 
 struct match {
     double accuracy;
-    size_t steps;
+    size_t steps, most;
 };
 
 /* False: the steps are used up, and what the match finds from now on means nothing. */
 static bool take_step(struct match *match, size_t bytes)
 {
     match->steps += 1 + bytes / STEP_BYTES;
-    return match->steps <= MATCH_STEPS;
+    return match->steps <= match->most;
 }
 
 /* ---- texts */
@@ -234,16 +234,26 @@ static bool fits_object(const json_t *pattern, const json_t *object, struct matc
     return true;
 }
 
-enum pattern_fit event_pattern_match(const struct pattern_dialect *dialect, const json_t *pattern,
-                                     const json_t *object)
+enum pattern_fit event_pattern_match_within(const struct pattern_dialect *dialect,
+                                            const json_t *pattern, const json_t *object,
+                                            size_t most, size_t *steps)
 {
-    struct match match = {.accuracy = dialect->accuracy};
+    size_t left = most > *steps ? most - *steps : 0;
+    struct match match = {.accuracy = dialect->accuracy,
+                          .most = left < MATCH_STEPS ? left : MATCH_STEPS};
     bool fits =
         json_is_object(pattern) && json_is_object(object) && fits_object(pattern, object, &match);
 
-    if (match.steps > MATCH_STEPS)
+    *steps += match.steps;
+    if (match.steps > match.most)
         return PATTERN_TOO_COSTLY;
     return fits ? PATTERN_FITS : PATTERN_DIFFERS;
+}
+
+enum pattern_fit event_pattern_match(const struct pattern_dialect *dialect, const json_t *pattern,
+                                     const json_t *object)
+{
+    return event_pattern_match_within(dialect, pattern, object, SIZE_MAX, &(size_t){0});
 }
 
 bool event_pattern_fits(const struct pattern_dialect *dialect, const json_t *pattern,
@@ -257,5 +267,5 @@ bool event_pattern_admits(const json_t *pattern, const char *name, const char *t
     const json_t *wanted = json_object_get(pattern, name);
     scope(document_free) json_t *value = json_string(text);
 
-    return !wanted || fits_member(wanted, value, &(struct match){0});
+    return !wanted || fits_member(wanted, value, &(struct match){.most = MATCH_STEPS});
 }

@@ -1,0 +1,100 @@
+#include "server/api/sns/fan_out.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "server/api/sns/attributes.h"
+#include "server/api/sns/filter.h"
+#include "server/api/sns/messages.h"
+#include "server/api/sns/names.h"
+#include "server/api/sns/to_queue.h"
+#include "server/api/sqs/tables_write.h"
+
+/* Work is counted in the steps of a pattern's match, of about 25 ns. These numbers decide what
+ * apply does: to change one needs a new level. */
+enum {
+    COMMAND_STEPS = 1 << 19,
+    DELIVERY_STEPS = 1000,
+    COPIED_BYTES_A_STEP = 4,
+};
+
+struct fan_out {
+    struct apply *a;
+    struct filter_input input;
+    size_t delivery_steps;
+    size_t budget, spent;
+    bool must_advance; /* The next subscription is handled whatever it costs. */
+    bool is_unfinished;
+    char last[SUBSCRIPTION_ID_CHARS + 1]; /* The last subscription that was handled. */
+};
+
+static int offer(void *context, const State__Subscription *to)
+{
+    struct fan_out *fan_out = context;
+    const State__TopicMessage *message = fan_out->input.message;
+    const char *filter = attributes_get(to->attributes, to->n_attributes, "FilterPolicy");
+    size_t most = fan_out->must_advance ? SIZE_MAX : fan_out->budget;
+    enum pattern_fit fit = PATTERN_FITS;
+    int r = 0;
+
+    if (!protocol_is_queue(to->protocol) || (message->seq && to->confirmed_seq > message->seq))
+        return WALK_ON;
+    if (filter)
+        fit = filter_match(filter, subscription_filters_body(to), &fan_out->input, most,
+                           &fan_out->spent);
+    if (fit == PATTERN_FITS)
+        fan_out->spent += fan_out->delivery_steps;
+    fan_out->is_unfinished = fan_out->spent > most;
+    if (fan_out->is_unfinished)
+        return WALK_STOP;
+    if (fit == PATTERN_FITS)
+        r = deliver_to_queue(fan_out->a, to, message);
+    fan_out->must_advance = false;
+    snprintf(fan_out->last, sizeof fan_out->last, "%s", to->id);
+    return err_up(r);
+}
+
+/* Deliver as far as the budget goes, and store the message if that is not to the end. */
+static int run(struct apply *a, const State__TopicMessage *message, size_t budget)
+{
+    State__TopicMessage rest = *message;
+    struct queue_timer timer;
+    struct fan_out fan_out = {
+        .a = a,
+        .input.message = message,
+        .delivery_steps =
+            DELIVERY_STEPS + state__topic_message__get_packed_size(message) / COPIED_BYTES_A_STEP,
+        .budget = budget,
+        .must_advance = is_for_queues(message),
+    };
+    int r =
+        table_subscriptions(a->txn, message->topic, message->resume_after, false, offer, &fan_out);
+
+    filter_input_fini(&fan_out.input);
+    if (r < 0 || !fan_out.is_unfinished)
+        return err_up(r);
+    rest.resume_after = fan_out.last;
+    rest.resume_ms = MAX(a->now_ms, 1);
+    r = messages_put(a, &rest);
+    timer = fan_out_timer(&rest);
+    return r < 0 ? err_up(r) : err_up(table_set_queue_timer(a->txn, &timer, true));
+}
+
+int fan_out_begin(struct apply *a, const State__TopicMessage *message, size_t share)
+{
+    return err_up(run(a, message, share ? COMMAND_STEPS / share : SIZE_MAX));
+}
+
+int fan_out_resume(struct apply *a, const struct queue_timer *timer)
+{
+    scope(topic_message_record_free) State__TopicMessage *record = NULL;
+    int r = table_topic_message(a->txn, timer->message_seq, &record);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    r = table_set_queue_timer(a->txn, timer, false);
+    if (r == 0)
+        r = messages_remove(a, record);
+    return r < 0 ? err_up(r) : err_up(run(a, record, COMMAND_STEPS));
+}

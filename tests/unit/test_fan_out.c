@@ -1,0 +1,185 @@
+/* A topic's message reaches each queue once, and no command does more than a share of the work. */
+#include "proto/base/rng.h"
+#include "tests/unit/cases.h"
+#include "tests/unit/queue_world.h"
+
+#define TOPIC_ARN "arn:aws:sns:us-east-1:000000000000:t"
+#define TOPIC     "'TopicArn':'" TOPIC_ARN "'"
+#define OPEN_POLICY                                                                                \
+    "'Policy':'{\\'Statement\\':{\\'Effect\\':\\'Allow\\',\\'Principal\\':\\'*\\',"                \
+    "\\'Action\\':\\'sqs:*\\',\\'Resource\\':\\'*\\'}}'"
+
+enum { LARGE = 200000, QUEUES = 30 };
+
+/* Takes members. */
+static void sns(const char *action, char *members)
+{
+    static struct rng rng = {{1, 2, 3, 4}};
+    scope(text_free) char *name = mem_format("sns.%s", action);
+    const struct operation *operation = operation_named(name);
+    scope(problem_free) Command__Problem *problem = NULL;
+    scope(message_free) ProtobufCMessage *request = request_of(operation, members, &problem);
+    Command__Command *command;
+
+    ck_assert_msg(!problem, "%s", problem ? problem->text : "");
+    if (request->descriptor == &sns__subscribe_request__descriptor)
+        message_set_text(&((Sns__SubscribeRequest *)request)->token, mem_string("token"));
+    command = command_build(operation, request, &(struct stamp){.rng = &rng});
+    apply_command(command);
+    command_release(command, request);
+    ck_assert_done();
+    free(members);
+}
+
+static void subscribe(int number, const char *attributes)
+{
+    scope(text_free) char *queue =
+        mem_format("'QueueName':'q%d','Attributes':{" OPEN_POLICY "}", number);
+
+    expect_done("CreateQueue", queue);
+    sns("Subscribe", mem_format(TOPIC ",'Protocol':'sqs','Endpoint':'" ARN "q%d','Attributes':{%s}",
+                                number, attributes));
+}
+
+static void open_at(uint32_t level, const char *attributes)
+{
+    State__Settings settings = STATE__SETTINGS__INIT;
+    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
+
+    settings.region = "us-east-1";
+    settings.account = "000000000000";
+    settings.level = level;
+    bootstrap.settings = &settings;
+    world_open();
+    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
+    sns("CreateTopic", mem_string("'Name':'t'"));
+    for (int i = 0; i < QUEUES; i++)
+        subscribe(i, attributes);
+}
+
+static void publish(int len)
+{
+    sns("Publish", mem_format(TOPIC ",'Message':'%0*d'", len, 0));
+}
+
+static size_t delivered(void)
+{
+    return keys_in(TABLE_QUEUE_MESSAGE);
+}
+
+/* Returns how many commands that took. The tables are consistent after each. */
+static int finish(size_t deliveries_a_command)
+{
+    int commands = 0;
+
+    for (; keys_in(TABLE_TOPIC_MESSAGE) > 0; commands++) {
+        size_t before = delivered();
+
+        ck_assert_int_lt(commands, 1000);
+        advance(500);
+        ck_assert_uint_le(delivered() - before, deliveries_a_command);
+    }
+    return commands;
+}
+
+static void expect_in_each_queue(const char *count)
+{
+    scope(text_free) char *wanted = mem_format("'ApproximateNumberOfMessages':'%s'", count);
+
+    for (int i = 0; i < QUEUES; i++) {
+        scope(text_free) char *queue = mem_format("'QueueUrl':'q%d','AttributeNames':['All']", i);
+
+        expect("GetQueueAttributes", queue, wanted);
+    }
+}
+
+TEST(a_small_message_is_in_all_queues_at_once)
+{
+    open_at(3, "");
+    publish(1000);
+    ck_assert_int_eq(finish(0), 0);
+    expect_in_each_queue("1");
+}
+
+TEST(large_messages_reach_each_queue_once_in_steps)
+{
+    open_at(3, "");
+    publish(LARGE);
+    ck_assert_uint_le(delivered(), 10);
+    publish(LARGE);
+    ck_assert_int_eq(finish(10), 4);
+    expect_in_each_queue("2");
+}
+
+TEST(the_messages_of_a_batch_share_the_work_of_one_command)
+{
+    open_at(3, "");
+    sns("PublishBatch", mem_format(TOPIC ",'PublishBatchRequestEntries':[{'Id':'a','Message':"
+                                         "'%0*d'},{'Id':'b','Message':'%0*d'}]",
+                                   LARGE / 2, 0, LARGE / 2, 0));
+    ck_assert_uint_le(delivered(), 20);
+    finish(20);
+    expect_in_each_queue("2");
+}
+
+TEST(beside_managers_of_level_2_all_is_done_at_once)
+{
+    open_at(2, "");
+    publish(LARGE);
+    ck_assert_int_eq(finish(0), 0);
+    expect_in_each_queue("1");
+}
+
+/* Ten numbers against a list of 20,000, of which the last one fits. */
+TEST(costly_filter_policies_are_matched_in_steps)
+{
+    scope(buffer_fini) struct buffer list = {0};
+
+    open_at(3,
+            "'FilterPolicyScope':'MessageBody','FilterPolicy':'{\\'n\\':[1,2,3,4,5,6,7,8,9,10]}'");
+    for (int i = 0; i < 20000; i++)
+        buffer_append_text(&list, "0,");
+    sns("Publish", mem_format(TOPIC ",'Message':'{\\'n\\':[%s10]}'", buffer_text(&list)));
+    ck_assert_uint_le(delivered(), 2);
+    finish(2);
+    expect_in_each_queue("1");
+}
+
+TEST(a_later_subscription_does_not_get_a_message_that_waits)
+{
+    open_at(3, "");
+    publish(LARGE);
+    for (int i = QUEUES; i < 2 * QUEUES; i++)
+        subscribe(i, "");
+    finish(10);
+    ck_assert_uint_eq(delivered(), QUEUES);
+    expect_in_each_queue("1");
+}
+
+TEST(a_message_that_waits_goes_with_its_topic)
+{
+    open_at(3, "");
+    publish(LARGE);
+    sns("DeleteTopic", mem_string(TOPIC));
+    sns("CreateTopic", mem_string("'Name':'t'"));
+    subscribe(0, "");
+    ck_assert_int_eq(finish(0), 1);
+}
+
+TEST(the_leader_cannot_end_a_message_that_is_for_queues)
+{
+    Command__EndDeliveries end = COMMAND__END_DELIVERIES__INIT;
+    Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
+
+    open_at(3, "");
+    publish(LARGE);
+    end.messages = &(uint64_t){QUEUES + 1};
+    end.n_messages = 1;
+    body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_END_DELIVERIES;
+    body.end_deliveries = &end;
+    APPLY(CHANGE_TOPIC, change_topic, &body);
+    finish(10);
+    expect_in_each_queue("1");
+}
+
+SUITE(.tear_down = queues_close);
