@@ -402,24 +402,23 @@ TEST(a_node_that_does_not_serve_calls_no_target_healthy)
     loop_until(count_healthy(node) == 1);
 }
 
-/* Both targets get every second request at first. */
-TEST(a_target_that_dies_costs_no_answer_but_of_what_may_have_been_done)
-{
-    unsigned lost = 0;
+static const char *const methods[] = {"GET", "HEAD", "OPTIONS", "POST", "PUT", "DELETE"};
 
+/* Both targets hang up, as programs do that the request crashes. */
+TEST(a_request_that_reached_a_target_is_sent_to_no_other)
+{
     node_use(node, 1, with(ONE, TWO, false));
     until_answers(PORT, ONE);
     until_answers(PORT, TWO);
-    one.drops = true;
-    for (int i = 0; i < 10; i++)
-        ck_assert_uint_eq(who_answers(PORT), TWO);
-    one.requests = two.requests = 0;
-    for (int i = 0; i < 10; i++)
-        lost += strstr(ask_with(PORT, request_for("POST", "/", "Content-Length: 0\r\n")),
-                       " 502 ") != NULL;
-    ck_assert_uint_eq(lost, 5);
-    ck_assert_uint_eq(one.requests, 5);
-    ck_assert_uint_eq(two.requests, 5);
+    one.drops = two.drops = true;
+    for (size_t i = 0; i < ROWS(methods); i++) {
+        const char *answer;
+
+        one.requests = two.requests = 0;
+        answer = ask_with(PORT, request_for(methods[i], "/", "Content-Length: 0\r\n"));
+        ck_assert_msg(strncmp(answer, "HTTP/1.1 502", 12) == 0, "%s: %s", methods[i], answer);
+        ck_assert_uint_eq(one.requests + two.requests, 1);
+    }
 }
 
 TEST(a_target_that_takes_no_connection_costs_no_answer)

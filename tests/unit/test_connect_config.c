@@ -90,6 +90,7 @@ TEST(an_endpoint_has_its_protocol_and_timeouts, .rows = ROWS(sections))
                          &text);
     assert_has(&text, "listen web:a0\n    bind fd@4\n    bind fd@5\n");
     assert_has(&text, sections[_i].piece);
+    ck_assert_ptr_null(strstr(buffer_text(&text), "retry-on")); /* No request is sent twice. */
 }
 
 TEST(tasks_of_the_same_moment_ask_for_different_shares)

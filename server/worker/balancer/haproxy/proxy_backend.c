@@ -159,13 +159,12 @@ static void append_slots(struct buffer *out, const struct slots *slots)
     }
 }
 
-/* What may have been done is not repeated, unless it changes nothing. A target that takes no
- * connection is a bad gateway, as with ELB, and 503 says that there is none. */
+/* A request is tried at another target only if the first took no connection (HAProxy's default):
+ * one that crashes its target would crash the next. A target that takes no connection is a bad
+ * gateway, as with ELB, and 503 says that there is none. */
 static void append_failures(struct buffer *out)
 {
-    buffer_append_text(out, "    retry-on conn-failure empty-response\n"
-                            "    http-request disable-l7-retry if !{ method GET HEAD OPTIONS }\n"
-                            "    http-after-response set-status 502 if { status 503 } !{ "
+    buffer_append_text(out, "    http-after-response set-status 502 if { status 503 } !{ "
                             "var(" ANSWERED ") -m found } { nbsrv gt 0 }\n");
 }
 

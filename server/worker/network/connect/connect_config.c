@@ -108,7 +108,8 @@ void connect_write_rules(const Worker__Connect *connect, struct buffer *out)
 /* ---- HAProxy */
 
 /* Targets are asked for each second, which is within the 1.5 s that a task serves on after it has
- * left the answers. Only an answer changes them: they stay while nobody gives one. */
+ * left the answers. Only an answer changes them: they stay while nobody gives one. Only failed
+ * connections are retried: a request that crashes its task would crash the next. */
 static void write_common(const struct connect_config *config, struct buffer *out)
 {
     buffer_append_format(out,
@@ -150,14 +151,9 @@ static void write_protocol(const State__Endpoint *endpoint, struct buffer *out)
                          "    timeout tunnel %1$us\n"
                          "    timeout server %2$us\n",
                          idle_s, request_s < idle_s ? request_s : idle_s);
-    if (endpoint->protocol == STATE__ENDPOINT_PROTOCOL__ENDPOINT_TCP) {
-        buffer_append_text(out, "    mode tcp\n");
-        return;
-    }
-    /* What a target may have begun is repeated only if it changes nothing. */
-    buffer_append_text(out, "    mode http\n"
-                            "    retry-on conn-failure empty-response\n"
-                            "    http-request disable-l7-retry if !{ method GET HEAD OPTIONS }\n");
+    buffer_append_format(out, "    mode %s\n",
+                         endpoint->protocol == STATE__ENDPOINT_PROTOCOL__ENDPOINT_TCP ? "tcp"
+                                                                                      : "http");
 }
 
 /* Health is the managers' to tell, so a target is checked only after it has failed calls, until it
