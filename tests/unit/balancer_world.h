@@ -143,7 +143,10 @@ struct target_server {
     bool holds;        /* It answers no request but health checks, until this ends. */
     unsigned requests; /* But health checks. */
     unsigned checks;
-    char last[4096]; /* The last of those requests. */
+    unsigned proxied;    /* Connections that began with the PROXY protocol's header. */
+    unsigned upgraded;   /* Connections that were upgraded, and are open. */
+    const char *headers; /* More lines for its answers, or NULL. */
+    char last[4096];     /* The last of those requests. */
 };
 
 struct served {
@@ -171,6 +174,7 @@ static inline void served_close(struct served *served)
 {
     if (uv_is_closing((uv_handle_t *)&served->line))
         return;
+    served->server->upgraded -= served->is_upgraded;
     uv_close((uv_handle_t *)&served->line, served_closed);
     uv_close((uv_handle_t *)&served->wait, served_closed);
 }
@@ -178,18 +182,33 @@ static inline void served_close(struct served *served)
 static inline void served_answer(uv_timer_t *timer)
 {
     struct served *served = timer->data;
-    char text[256];
-    uv_buf_t bytes;
+    const struct target_server *server = served->server;
+    scope(text_free) char *text =
+        mem_format("HTTP/1.1 %d X\r\n%sContent-Length: 5\r\n\r\n%05u", server->status,
+                   server->headers ? server->headers : "", server->port);
+    uv_buf_t bytes = uv_buf_init(text, (unsigned)strlen(text));
 
-    if (served->server->holds)
+    if (server->holds)
         return;
     uv_timer_stop(timer);
-    bytes = uv_buf_init(text, (unsigned)snprintf(text, sizeof text,
-                                                 "HTTP/1.1 %d X\r\nContent-Length: 5\r\n\r\n%05u",
-                                                 served->server->status, served->server->port));
     uv_try_write((uv_stream_t *)&served->line, &bytes, 1);
     if (served->closes)
         served_close(served);
+}
+
+/* False: it does not begin with one of version 2. */
+static inline bool drop_proxy_header(struct buffer *heard)
+{
+    static const char signature[] = "\r\n\r\n\0\r\nQUIT\n";
+    size_t len = 16;
+
+    if (heard->len < len || memcmp(heard->base, signature, sizeof signature - 1) != 0)
+        return false;
+    len += heard->base[len - 1];
+    ck_assert_uint_ge(heard->len, len);
+    heard->len -= len;
+    memmove(heard->base, heard->base + len, heard->len);
+    return true;
 }
 
 static inline void served_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *bytes)
@@ -212,12 +231,14 @@ static inline void served_heard(uv_stream_t *line, ssize_t len, const uv_buf_t *
         return;
     }
     buffer_append(&served->heard, bytes->base, (size_t)len);
+    server->proxied += drop_proxy_header(&served->heard);
     text = buffer_text(&served->heard);
     if (!strstr(text, "\r\n\r\n"))
         return;
     served->closes = strcasestr(text, "\r\nconnection: close") != NULL;
     if (strcasestr(text, "\r\nupgrade: ")) {
         served->is_upgraded = true;
+        server->upgraded++;
         uv_try_write(line, &upgraded, 1);
     } else if (strstr(text, "ELB-HealthChecker")) {
         bool holds = server->holds;

@@ -170,6 +170,38 @@ TEST(an_answer_is_judged_as_soon_as_it_can_be, .rows = ROWS(answers))
         ck_assert_int_eq(answers[_i].result, MORE);
 }
 
+#define GRPC_HEAD  "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\ntransfer-encoding: chunked\r\n\r\n"
+#define SERVING    "7\r\n\0\0\0\0\2\b\1\r\n"
+#define GRPC(text) GRPC_HEAD text, sizeof(GRPC_HEAD text) - 1
+
+static const struct {
+    const char *why, *answer;
+    size_t len;
+    enum check_result result; /* With the matcher 0-1. */
+} calls[] = {
+    {"a message, then the status", GRPC(SERVING "0\r\ngrpc-status: 0\r\n\r\n"), CHECK_GOOD},
+    {"two messages, and other trailers", GRPC(SERVING SERVING "0\r\na: b\r\ngrpc-status: 1\r\n\r\n"),
+     CHECK_GOOD},
+    {"the first digit is no status", GRPC(SERVING "0\r\ngrpc-status: 14\r\n\r\n"), CHECK_MISMATCH},
+    {"a message that looks like trailers",
+     GRPC("17\r\n\r\n0\r\ngrpc-status: 0\r\n\r\n\r\n0\r\ngrpc-status: 5\r\n\r\n"), CHECK_MISMATCH},
+};
+
+TEST(a_grpc_status_is_found_behind_messages, .rows = ROWS(calls))
+{
+    const struct probe_config config = {.matcher = "0-1", .way = "h2", .is_grpc = true};
+    scope(buffer_fini) struct buffer heard = {0};
+    scope(text_free) char *text = NULL;
+    enum check_result result;
+
+    for (size_t i = 0; i < calls[_i].len; i++) {
+        ck_assert_msg(!probe_judge(&config, &heard, false, &result, &text), "%s", calls[_i].why);
+        buffer_append(&heard, calls[_i].answer + i, 1);
+    }
+    ck_assert(probe_judge(&config, &heard, false, &result, &text));
+    ck_assert_msg(result == calls[_i].result, "%s", calls[_i].why);
+}
+
 TEST(a_path_cannot_end_a_request)
 {
     const struct probe_config config = {

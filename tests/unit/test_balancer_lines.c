@@ -273,6 +273,24 @@ TEST(tcp_listeners_pass_on_bytes)
     ck_assert_ptr_null(strcasestr(one.last, "x-forwarded-for"));
 }
 
+static const char *const checks[] = {"TCP", "HTTP", "HTTPS"};
+
+TEST(checks_and_connections_begin_with_the_proxy_header, .rows = ROWS(checks))
+{
+    Balancer__Configuration *made = with_tcp(checks[_i]);
+    unsigned before;
+
+    APPEND(made->groups[0], attributes, attribute("proxy_protocol_v2.enabled", "true"));
+    serve(1, made);
+    loop_until(one.proxied > 0 && two.proxied > 0);
+    if (strcmp(checks[_i], "HTTPS") == 0) /* These targets speak no TLS. */
+        return;
+    loop_until(count_healthy(node) == 2);
+    before = one.proxied + two.proxied;
+    ck_assert_uint_ne(who_answers(PORT), 0);
+    ck_assert_uint_gt(one.proxied + two.proxied, before);
+}
+
 /* ---- connections that last */
 
 /* The answer to a request with `Upgrade` is 101, and from then on the target says what it hears. */

@@ -596,16 +596,10 @@ static const struct {
 
 TEST(haproxy_takes_each_setting_of_a_group)
 {
-    struct client client;
-
     for (size_t i = 0; i < ROWS(settings); i++) {
         serve_group_with(i + 1, settings[i].protocol, settings[i].key, settings[i].value);
         until_answers(PORT, ONE);
     }
-    serve_group_with(100, "TCP", "proxy_protocol_v2.enabled", "true");
-    client_ask(&client, PORT, request_for("GET", "/", ""));
-    loop_until(strcmp(one.last, "\r\n\r\n") == 0); /* Its signature, up to a NUL. */
-    client_close(&client);
 }
 
 TEST(codes_say_whether_there_is_a_target_that_answers)

@@ -72,6 +72,7 @@ static void append_probe(struct buffer *out, const struct proxy_file *file)
     static const struct {
         const char *name, *options;
     } ways[] = {{"tls", "ssl verify none alpn http/1.1"},
+                {"tls" PROBE_WITH_PROXY, "ssl verify none alpn http/1.1 send-proxy-v2"},
                 {"tls2", "ssl verify none alpn h2"},
                 {"h2", "proto h2"}};
 

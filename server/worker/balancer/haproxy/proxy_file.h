@@ -25,6 +25,7 @@ enum { PROXY_CLOSE_S = 5 };
 
 #define PROBE_SOCKET   "probe.sock"
 #define PROBE_ANSWERED "X-Cais-Answered" /* The target has, and not HAProxy in its place. */
+#define PROBE_WITH_PROXY "-proxy" /* Ends the name of a way that sends the PROXY header. */
 
 /* A request from a loopback address that has this header gets it back with HAProxy's count of
  * retries, behind a + if they led to another target. */

@@ -127,6 +127,8 @@ static void written(uv_write_t *writing, int status)
 
     if (status < 0 && status != UV_ECANCELED)
         fail(probe, status);
+    else if (!probe->config.path)
+        hang_up(probe);
 }
 
 static void ask(struct probe *probe)
@@ -137,7 +139,8 @@ static void ask(struct probe *probe)
     bytes = uv_buf_init((char *)probe->request.base, (unsigned)probe->request.len);
     probe->writing.data = probe;
     uv_write(&probe->writing, &probe->line.stream, &bytes, 1, written);
-    uv_read_start(&probe->line.stream, make_room, read_some);
+    if (probe->config.path)
+        uv_read_start(&probe->line.stream, make_room, read_some);
 }
 
 static void connected(uv_connect_t *connecting, int status)
@@ -148,12 +151,14 @@ static void connected(uv_connect_t *connecting, int status)
         return;
     if (status < 0) {
         fail(probe, status);
-    } else if (probe->config.path) {
-        ask(probe);
-    } else {
-        tell(probe, CHECK_GOOD, "");
-        hang_up(probe);
+        return;
     }
+    if (!probe->config.path)
+        tell(probe, CHECK_GOOD, "");
+    if (probe->config.path || probe->config.sends_proxy)
+        ask(probe);
+    else
+        hang_up(probe);
 }
 
 static int dial_directly(uv_loop_t *loop, struct probe *probe)

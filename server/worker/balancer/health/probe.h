@@ -21,6 +21,7 @@ struct probe_config {
     const char *matcher; /* Codes that are fine (matcher.h). */
     const char *way;     /* The backend of HAProxy's door: "tls", "tls2" or "h2"; NULL: directly. */
     bool is_grpc;        /* The codes are gRPC's. */
+    bool sends_proxy;    /* The connection begins with the PROXY protocol's header. */
     const char *dir;     /* Where that door is. */
     const char *source;  /* As in source.h; NULL: none. Borrowed during probe_start(). */
     uint64_t timeout_ms;

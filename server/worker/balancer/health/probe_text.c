@@ -22,7 +22,7 @@ static void append_path(struct buffer *out, const char *path)
     }
 }
 
-void probe_request(struct buffer *out, const struct probe_config *config)
+static void append_http(struct buffer *out, const struct probe_config *config)
 {
     static const char nothing[5]; /* An empty message of gRPC. */
 
@@ -33,8 +33,9 @@ void probe_request(struct buffer *out, const struct probe_config *config)
                          "Connection: close\r\n",
                          config->address, config->port);
     if (config->way)
-        buffer_append_format(out, "X-Cais-Address: %s\r\nX-Cais-Port: %u\r\nX-Cais-Way: %s\r\n",
-                             config->address, config->port, config->way);
+        buffer_append_format(out, "X-Cais-Address: %s\r\nX-Cais-Port: %u\r\nX-Cais-Way: %s%s\r\n",
+                             config->address, config->port, config->way,
+                             config->sends_proxy ? PROBE_WITH_PROXY : "");
     if (!config->is_grpc) {
         buffer_append_text(out, "\r\n");
         return;
@@ -46,16 +47,57 @@ void probe_request(struct buffer *out, const struct probe_config *config)
     buffer_append(out, nothing, sizeof nothing);
 }
 
-/* gRPC's code stands in the header, or behind the body. */
-static bool find_grpc(const char *answer, uint32_t *out)
+void probe_request(struct buffer *out, const struct probe_config *config)
 {
-    static const char name[] = "\ngrpc-status:";
-    const char *at = strcasestr(answer, name);
+    /* Version 2 of the PROXY protocol: its signature, the command LOCAL, and no addresses. */
+    static const char local[] = "\r\n\r\n\0\r\nQUIT\n\x20\0\0\0";
 
-    if (!at)
-        return false;
-    *out = (uint32_t)strtoul(at + strlen(name), NULL, 10);
-    return true;
+    if (config->sends_proxy && !config->way)
+        buffer_append(out, local, sizeof local - 1);
+    if (config->path)
+        append_http(out, config);
+}
+
+/* The length of the header lines at `at`, with the empty line behind them; 0: they are not whole. */
+static size_t lines_len(const char *at)
+{
+    const char *end = strstr(at, "\r\n\r\n");
+
+    return end ? (size_t)(end - at) + strlen("\r\n\r\n") : 0;
+}
+
+static bool find_grpc_in(const char *lines, uint32_t *out)
+{
+    static const char name[] = "\ngrpc-status:"; /* HAProxy writes names in lower case. */
+    const char *at = memmem(lines, lines_len(lines), name, strlen(name));
+
+    if (at)
+        *out = (uint32_t)strtoul(at + strlen(name), NULL, 10);
+    return at != NULL;
+}
+
+/* The last chunk of a body, which is empty and has the trailers behind it; NULL: it has not come. */
+static const char *last_chunk(const char *at, const char *end)
+{
+    for (;;) {
+        char *rest;
+        unsigned long len = strtoul(at, &rest, 16);
+        size_t left = (size_t)(end - rest), line_ends = 2 * strlen("\r\n");
+
+        if (rest == at || left < line_ends || len > left - line_ends)
+            return NULL;
+        if (len == 0)
+            return at;
+        at = rest + len + line_ends;
+    }
+}
+
+/* gRPC's code is a header, or else a trailer. The messages between them can have any bytes. */
+static bool find_grpc(const char *answer, size_t len, uint32_t *out)
+{
+    const char *last = last_chunk(answer + lines_len(answer), answer + len);
+
+    return find_grpc_in(answer, out) || (last && find_grpc_in(last, out));
 }
 
 /* Without this header HAProxy speaks for itself. */
@@ -87,7 +129,7 @@ bool probe_judge(const struct probe_config *config, struct buffer *answer, bool 
         *out_text = mem_string("Health checks failed: there is no answer by HTTP");
         return true;
     }
-    if (config->is_grpc && !find_grpc(text, &code) && !is_over)
+    if (config->is_grpc && !find_grpc(text, answer->len, &code) && !is_over)
         return false;
     *out = matcher_has(config->matcher, code) ? CHECK_GOOD : CHECK_MISMATCH;
     *out_text = mem_format("Health checks failed with these codes: [%u]", code);

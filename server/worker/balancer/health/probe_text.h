@@ -8,7 +8,7 @@
 #include "proto/base/bytes.h"
 #include "server/worker/balancer/health/probe.h"
 
-/* Append the request. */
+/* Append all that is sent, which may be nothing. */
 void probe_request(struct buffer *out, const struct probe_config *config);
 
 /* Judge what has come so far. False: there has to be more. Gives *out_text. is_over: there is none.

@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
+#include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/health/probe.h"
 #include "server/worker/clock.h"
 
@@ -21,7 +22,7 @@ struct target_checks {
     char *address, *path, *matcher, *dir, *source;
     const char *way;
     uint32_t port, check_port;
-    bool is_grpc;
+    bool is_grpc, sends_proxy;
     uint64_t timeout_ms;
     char *text;
     void (*changed)(void *context);
@@ -65,6 +66,7 @@ static void use_target(struct target_checks *checks, const Balancer__TargetGroup
                              ? (uint32_t)strtoul(port, NULL, 10)
                              : checks->port;
     checks->is_grpc = strcmp(group->protocol_version, "GRPC") == 0;
+    checks->sends_proxy = SETTING_IS(group, "proxy_protocol_v2.enabled", "true");
     set_text(&checks->path, strcmp(protocol, "TCP") == 0 ? NULL : path);
     checks->way = checks->path ? way_of(group, strcmp(protocol, "HTTPS") == 0) : NULL;
     use_matcher(checks, check->matcher, protocol_is_opaque(group->protocol));
@@ -119,6 +121,7 @@ static void check(uv_timer_t *timer)
         .matcher = checks->matcher,
         .way = checks->way,
         .is_grpc = checks->is_grpc,
+        .sends_proxy = checks->sends_proxy,
         .dir = checks->dir,
         .source = checks->source,
         .timeout_ms = checks->timeout_ms,
