@@ -1,5 +1,6 @@
 /*
- * What a look at HAProxy's processes says of a target that drains.
+ * Which targets of a group get requests, and what a look at HAProxy's processes says of one that
+ * drains.
  */
 #include "server/worker/balancer/node_group.h"
 
@@ -58,6 +59,43 @@ TEST(a_target_is_idle_when_no_process_can_reach_it, .rows = ROWS(rows))
     ck_assert_msg(request->targets[0]->idle == rows[_i].is_idle, "%s", rows[_i].why);
     ck_assert_msg(node_group_waits(&group, wanted) == !rows[_i].is_idle, "%s", rows[_i].why);
     balancer__balance_request__free_unpacked(request, NULL);
+    node_group_fini(&group);
+    balancer__configuration__free_unpacked(made, NULL);
+    loop_tear_down();
+}
+
+/* A letter is a target: healthy, unhealthy, new or draining. Capitals are in another zone. */
+static const struct {
+    const char *targets, *open;
+} zones[] = {
+    {"hHh", "h-h"}, {"HH", "HH"},   {"nHH", "-HH"}, {"dHU", "-H-"}, {"uHN", "-H-"},
+    {"uUu", "u-u"}, {"nUD", "-U-"}, {"ndN", "---"}, {"uhH", "-h-"},
+};
+
+TEST(a_node_uses_other_zones_while_its_own_has_no_healthy_target, .rows = ROWS(zones))
+{
+    const struct node_group_config config = {.loop = &loop, .dir = "/", .changed = changed};
+    const char *letters = zones[_i].targets;
+    Balancer__Configuration *made = configuration();
+    Balancer__TargetGroup *wanted = add_group(made, 1);
+    struct node_group group = {0};
+    char open[8] = "";
+
+    loop_set_up();
+    for (unsigned i = 0; letters[i]; i++) {
+        Balancer__Target *target = add_target(wanted, i + 1, PORT + i);
+
+        target->is_in_other_zone = strchr("HUND", letters[i]) != NULL;
+        target->draining = strchr("dD", letters[i]) != NULL;
+        if (!strchr("nN", letters[i]))
+            target->health = strchr("uU", letters[i]) ? STATE__HEALTH_STATE__HEALTH_UNHEALTHY
+                                                      : STATE__HEALTH_STATE__HEALTH_HEALTHY;
+    }
+    node_group_use(&group, &config, wanted);
+    node_group_decide(&group, wanted);
+    for (size_t i = 0; letters[i]; i++)
+        open[i] = group.slots.items[group.places[i]].wanted.is_open ? letters[i] : '-';
+    ck_assert_str_eq(open, zones[_i].open);
     node_group_fini(&group);
     balancer__configuration__free_unpacked(made, NULL);
     loop_tear_down();

@@ -21,14 +21,14 @@ static void bootstrap(void)
     ck_assert_int_eq(table_put_settings(w.txn, &settings), 0);
 }
 
-static void put_balancer(const char *scheme, const char *subnet)
+static void put_balancer(const char *type, const char *scheme, const char *subnet)
 {
     Elbv2__CreateLoadBalancerRequest spec = ELBV2__CREATE_LOAD_BALANCER_REQUEST__INIT;
     State__LoadBalancer record = STATE__LOAD_BALANCER__INIT;
     char *subnets[] = {T(subnet)};
 
     spec.name = T("my-web");
-    spec.type = T("application");
+    spec.type = T(type);
     spec.scheme = T(scheme);
     spec.subnets = subnets;
     spec.n_subnets = 1;
@@ -51,6 +51,7 @@ static void put_worker(uint64_t seq, const char *zone, const char *addresses, bo
     worker.seq = seq;
     worker.id = id;
     worker.zone = T(zone);
+    worker.address = T("10.0.9.9");
     worker.attributes = attributes;
     worker.n_attributes = addresses ? 1 : 0;
     usage.connected = connected;
@@ -109,7 +110,7 @@ static void expect(const char *name, const char *addresses)
 
 TEST(a_name_stands_for_the_nodes_that_live)
 {
-    put_balancer("internet-facing", "subnet-0a1b2c3d4e5f60718");
+    put_balancer("application", "internet-facing", "subnet-0a1b2c3d4e5f60718");
     expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 ");
     expect("MY-web-" ID ".eu-1.ELB.internal", "10.0.1.2 10.0.2.2 ");
     expect("internal-my-web-" ID ".eu-1.elb.internal", NULL);
@@ -122,8 +123,65 @@ TEST(a_name_stands_for_the_nodes_that_live)
 
 TEST(only_nodes_in_its_zones_have_it)
 {
-    put_balancer("internal", "subnet-a");
+    put_balancer("application", "internal", "subnet-a");
     expect("internal-my-web-" ID ".eu-1.elb.internal", "10.0.1.2 ");
+}
+
+/* For the workers 1 and 2, in the zones a and b, a letter says how the target on it is: healthy,
+ * unhealthy, new, draining, or - for none. */
+static void put_group(uint64_t seq, const char *letters, const char *cross_zone)
+{
+    Elbv2__CreateTargetGroupRequest spec = ELBV2__CREATE_TARGET_GROUP_REQUEST__INIT;
+    Elbv2__Attribute attribute = ELBV2__ATTRIBUTE__INIT, *attributes[] = {&attribute};
+    State__TargetGroup group = STATE__TARGET_GROUP__INIT;
+    State__Target targets[2], *list[2];
+    State__TargetHealth healths[2];
+
+    spec.name = T(seq == 1 ? "one" : "two");
+    spec.protocol = T("TCP");
+    spec.target_type = T("instance");
+    attribute.key = T("load_balancing.cross_zone.enabled");
+    attribute.value = T(cross_zone);
+    group.seq = seq;
+    group.id = T(ID);
+    group.load_balancer_seq = 1;
+    group.spec = &spec;
+    group.attributes = attributes;
+    group.n_attributes = cross_zone != NULL;
+    group.targets = list;
+    for (size_t i = 0; i < 2; i++) {
+        state__target_health__init(&healths[i]);
+        healths[i].state = letters[i] == 'u' ? STATE__HEALTH_STATE__HEALTH_UNHEALTHY
+                                             : STATE__HEALTH_STATE__HEALTH_HEALTHY;
+        state__target__init(&targets[i]);
+        targets[i].number = targets[i].worker_seq = i + 1;
+        targets[i].health = letters[i] == 'n' ? NULL : &healths[i];
+        targets[i].drain_until_ms = letters[i] == 'd';
+        if (letters[i] != '-')
+            list[group.n_targets++] = &targets[i];
+    }
+    ck_assert_int_eq(table_put_target_group(w.txn, &group), 0);
+}
+
+#define A "10.0.1.2 "
+#define B "10.0.2.2 "
+
+static const struct {
+    const char *type, *cross_zone, *first, *second, *addresses;
+} zones[] = {
+    {"network", NULL, "hh", "hh", A B},     {"network", NULL, "hu", "hh", A},
+    {"network", NULL, "hh", "nh", B},       {"network", NULL, "hd", "hh", A},
+    {"network", NULL, "-h", "--", B},       {"network", NULL, "uu", "un", A B},
+    {"network", NULL, "hu", "uh", A},       {"network", "true", "hu", "h-", A B},
+    {"application", NULL, "hu", "h-", A B}, {"application", "false", "hu", "hh", A},
+};
+
+TEST(a_zone_without_a_healthy_target_is_left_out, .rows = ROWS(zones))
+{
+    put_balancer(zones[_i].type, "internet-facing", "subnet-0a1b2c3d4e5f60718");
+    put_group(1, zones[_i].first, zones[_i].cross_zone);
+    put_group(2, zones[_i].second, zones[_i].cross_zone);
+    expect("my-web-" ID ".eu-1.elb.internal", zones[_i].addresses);
 }
 
 TEST(its_domain_is_known)

@@ -1,6 +1,5 @@
 #include "server/api/elbv2/configuration_group.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "proto/codec/message.h"
@@ -14,7 +13,7 @@ struct reading {
     struct txn *txn;
     const State__Worker *node;
     Balancer__TargetGroup *group;
-    bool only_zone;        /* Only targets in the node's own zone. */
+    bool is_zonal;
     State__Worker *worker; /* As last read: many tasks have the same. */
 };
 
@@ -40,72 +39,36 @@ static Elbv2__ModifyTargetGroupRequest *health_check_of(const Elbv2__CreateTarge
     return out;
 }
 
-static int load_worker(struct reading *reading, uint64_t seq)
-{
-    int r;
-
-    if (reading->worker && reading->worker->seq == seq)
-        return 0;
-    worker_record_free(steal(reading->worker));
-    r = table_worker(reading->txn, seq, &reading->worker);
-    return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-}
-
 static int each_target(void *context, const struct target *target)
 {
     struct reading *reading = context;
+    const char *zone = NULL;
     Balancer__Target *out;
+    int r;
 
     if (!*target->address)
         return WALK_ON;
-    if (reading->only_zone && target->worker_seq != 0) {
-        int r = load_worker(reading, target->worker_seq);
-
-        if (r < 0)
-            return err_up(r);
-        if (strcmp(reading->worker->zone, reading->node->zone) != 0)
-            return WALK_ON;
-    }
+    r = reading->is_zonal ? target_zone(reading->txn, target, &reading->worker, &zone) : 0;
+    if (r < 0)
+        return err_up(r);
     out = mem_new(Balancer__Target);
     balancer__target__init(out);
     out->number = target_number(target);
     out->address = mem_string(target->address);
     out->port = target->port;
+    out->is_in_other_zone = zone && strcmp(zone, reading->node->zone) != 0;
     out->draining = target->drain_until_ms != 0;
     out->health = target->health ? target->health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     ADD(reading->group, targets, out);
     return WALK_ON;
 }
 
-/* Does each node of the group's load balancer use the targets of its own zone alone? */
-static int is_zonal(struct txn *txn, const State__TargetGroup *record, bool *out)
-{
-    static const char key[] = "load_balancing.cross_zone.enabled";
-    const char *value = attribute_value(attributes_of_group(record->spec->protocol),
-                                        record->attributes, record->n_attributes, key);
-    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
-    int r;
-
-    *out = value && strcmp(value, "false") == 0;
-    if (value && strcmp(value, "use_load_balancer_configuration") != 0)
-        return 0;
-    r = table_load_balancer(txn, record->load_balancer_seq, &balancer);
-    if (r == 0 && balancer->spec)
-        *out = !attribute_is_on(attributes_of_balancer(balancer->spec->type), balancer->attributes,
-                                balancer->n_attributes, key);
-    return r < 0 ? err_up(r) : 0;
-}
-
 static int add_targets(struct reading *reading, const State__TargetGroup *record)
 {
-    int r = is_zonal(reading->txn, record, &reading->only_zone);
+    int r = targets_are_zonal(reading->txn, record, &reading->is_zonal);
 
     if (r == 0)
         r = targets_read(reading->txn, record, each_target, reading);
-    if (r == 0 && reading->only_zone && reading->group->n_targets == 0) {
-        reading->only_zone = false; /* Better one of another zone than none. */
-        r = targets_read(reading->txn, record, each_target, reading);
-    }
     worker_record_free(reading->worker);
     return err_up(r);
 }

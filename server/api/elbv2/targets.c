@@ -3,12 +3,50 @@
 #include <errno.h>
 #include <string.h>
 
+#include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
 
 uint64_t target_number(const struct target *target)
 {
     return target->task_seq ? target->task_seq : target->number | TARGET_BY_HAND;
 }
+
+/* ---- zones */
+
+int targets_are_zonal(struct txn *txn, const State__TargetGroup *group, bool *out)
+{
+    static const char key[] = "load_balancing.cross_zone.enabled";
+    const char *value = attribute_value(attributes_of_group(group->spec->protocol),
+                                        group->attributes, group->n_attributes, key);
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    int r;
+
+    *out = value && strcmp(value, "false") == 0;
+    if (value && strcmp(value, "use_load_balancer_configuration") != 0)
+        return 0;
+    r = table_load_balancer(txn, group->load_balancer_seq, &balancer);
+    if (r == 0 && balancer->spec)
+        *out = !attribute_is_on(attributes_of_balancer(balancer->spec->type), balancer->attributes,
+                                balancer->n_attributes, key);
+    return r < 0 ? err_up(r) : 0;
+}
+
+int target_zone(struct txn *txn, const struct target *target, State__Worker **worker,
+                const char **out)
+{
+    if (target->worker_seq != 0 && (!*worker || (*worker)->seq != target->worker_seq)) {
+        int r;
+
+        worker_record_free(steal(*worker));
+        r = table_worker(txn, target->worker_seq, worker);
+        if (r != 0)
+            return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    }
+    *out = target->worker_seq != 0 ? (*worker)->zone : NULL;
+    return 0;
+}
+
+/* ---- reading */
 
 struct reading {
     const State__TargetGroup *group;
@@ -43,6 +81,7 @@ static int tell_registered(struct reading *reading, struct txn *txn, const State
         if (r < 0)
             return err_up(r);
         target.address = r == 0 ? worker->address : "";
+        target.worker_seq = r == 0 ? worker->seq : 0;
     }
     return tell(reading, &target);
 }

@@ -7,6 +7,7 @@
 #include "proto/balancing/node_addresses.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/elbv2/targets.h"
 
 enum {
     REMEMBERED_MS = 300,
@@ -17,10 +18,18 @@ struct found {
     char *addresses, *zone;
 };
 
+/* The nodes that are in a load balancer's answers. */
+struct chosen {
+    uint64_t balancer_seq;
+    bool *has; /* For each node. */
+};
+
 struct dns_nodes {
     uint64_t read_ms; /* 0: never. */
     struct found *items;
     size_t count;
+    struct chosen *chosen; /* Of the load balancers that were asked for since. */
+    size_t chosen_count;
 };
 
 static void forget(struct dns_nodes *nodes)
@@ -29,6 +38,9 @@ static void forget(struct dns_nodes *nodes)
         free(nodes->items[i].addresses);
         free(nodes->items[i].zone);
     }
+    for (size_t i = 0; i < nodes->chosen_count; i++)
+        free(nodes->chosen[i].has);
+    free(nodes->chosen);
     free(nodes->items);
     *nodes = (struct dns_nodes){0};
 }
@@ -79,6 +91,84 @@ static int find_nodes(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms)
     if (r < 0)
         return err_up(r);
     nodes->read_ms = now_ms;
+    return 0;
+}
+
+/* ---- zones without a healthy target */
+
+struct choosing {
+    const struct dns_nodes *nodes;
+    struct txn *txn;
+    uint64_t balancer_seq;
+    bool *has;             /* For each node: it is still among the answers, */
+    bool *has_target;      /* and its zone has a healthy target of the group being read. */
+    State__Worker *worker; /* For target_zone(). */
+};
+
+static int each_target(void *context, const struct target *target)
+{
+    struct choosing *choosing = context;
+    const char *zone;
+    int r;
+
+    if (target->drain_until_ms != 0 || !target->health ||
+        target->health->state != STATE__HEALTH_STATE__HEALTH_HEALTHY)
+        return WALK_ON;
+    r = target_zone(choosing->txn, target, &choosing->worker, &zone);
+    if (r < 0)
+        return err_up(r);
+    for (size_t i = 0; i < choosing->nodes->count; i++)
+        choosing->has_target[i] |=
+            choosing->has[i] && (!zone || strcmp(zone, choosing->nodes->items[i].zone) == 0);
+    return WALK_ON;
+}
+
+/* A group never takes the last nodes out: they pass its traffic on to other zones. */
+static int each_group(void *context, const State__TargetGroup *group)
+{
+    struct choosing *choosing = context;
+    size_t count = choosing->nodes->count;
+    bool is_zonal = false;
+    int r = group->load_balancer_seq == choosing->balancer_seq
+                ? targets_are_zonal(choosing->txn, group, &is_zonal)
+                : 0;
+
+    if (r < 0 || !is_zonal)
+        return r < 0 ? err_up(r) : WALK_ON;
+    memset(choosing->has_target, false, count);
+    r = targets_read(choosing->txn, group, each_target, choosing);
+    if (r == 0 && memchr(choosing->has_target, true, count))
+        memcpy(choosing->has, choosing->has_target, count);
+    return r < 0 ? err_up(r) : WALK_ON;
+}
+
+/* For each node, whether it is in the load balancer's answers. *out borrows from nodes. */
+static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
+                        const State__LoadBalancer *balancer, const bool **out)
+{
+    struct choosing choosing = {.nodes = nodes, .txn = txn, .balancer_seq = balancer->seq};
+    int r;
+
+    for (size_t i = 0; i < nodes->chosen_count; i++) {
+        if (nodes->chosen[i].balancer_seq == balancer->seq) {
+            *out = nodes->chosen[i].has;
+            return 0;
+        }
+    }
+    choosing.has = mem_new_array(bool, nodes->count + 1);
+    choosing.has_target = mem_new_array(bool, nodes->count + 1);
+    for (size_t i = 0; i < nodes->count; i++)
+        choosing.has[i] = balancer_has_zone(balancer, nodes->items[i].zone);
+    r = table_target_groups(txn, 0, each_group, &choosing);
+    worker_record_free(choosing.worker);
+    free(choosing.has_target);
+    if (r < 0) {
+        free(choosing.has);
+        return err_up(r);
+    }
+    nodes->chosen = mem_resize(nodes->chosen, nodes->chosen_count + 1, sizeof *nodes->chosen);
+    nodes->chosen[nodes->chosen_count++] = (struct chosen){balancer->seq, choosing.has};
+    *out = choosing.has;
     return 0;
 }
 
@@ -170,18 +260,20 @@ int dns_balancer_find(struct dns_nodes *nodes, struct txn *txn, uint64_t now_ms,
 {
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     State__Registry *registry;
+    const bool *has = NULL;
     int r = dns_balancer_owns(name) ? find_balancer(txn, name, &balancer) : TABLE_ABSENT;
 
     if (r == 0)
         r = find_nodes(nodes, txn, now_ms);
+    if (r == 0)
+        r = choose_nodes(nodes, txn, balancer, &has);
     if (r != 0)
         return r > 0 ? TABLE_ABSENT : err_up(r);
     registry = registry_new();
     for (size_t i = 0; i < nodes->count; i++) {
         char address[NODE_ADDRESS_CHARS + 1];
 
-        if (balancer_has_zone(balancer, nodes->items[i].zone) &&
-            node_address_at(nodes->items[i].addresses, balancer->place, address))
+        if (has[i] && node_address_at(nodes->items[i].addresses, balancer->place, address))
             ADD(registry, instances, instance_new(address));
     }
     *out = registry;

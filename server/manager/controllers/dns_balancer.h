@@ -1,8 +1,9 @@
 /*
  * Names of load balancers in DNS: each is answered like a Cloud Map service whose instances are the
- * nodes that serve it.
+ * nodes that serve it. Where cross-zone load balancing is off, the nodes of a zone without a healthy
+ * target are left out, as long as others remain.
  *
- * Nodes are looked for among all workers, so what was found is remembered for a moment.
+ * Nodes are looked for among all workers and targets, so what was found is remembered for a moment.
  */
 #pragma once
 

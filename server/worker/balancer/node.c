@@ -207,6 +207,7 @@ void node_report(struct node *node, Balancer__BalanceRequest *request)
     request->version = node->done_version;
     if (!all || !node->is_seen)
         return;
+    node_decide(node);
     for (size_t i = 0; i < all->n_groups; i++)
         node_group_report(&node->groups[i], all->groups[i], service, request);
     request->problems = mem_new_array(Balancer__ListenerProblem *, all->n_listeners + 1);

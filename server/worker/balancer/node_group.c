@@ -146,15 +146,23 @@ static enum suits suits(const struct node_group *group, const Balancer__TargetGr
     }
 }
 
+/* Of two that suit equally well, the one in the node's own zone is the better. */
+static int rank(const struct node_group *group, const Balancer__TargetGroup *wanted, size_t i)
+{
+    enum suits how = suits(group, wanted, i);
+
+    return how == SUITS_NOT ? 0 : 2 * (int)how - wanted->targets[i]->is_in_other_zone;
+}
+
 void node_group_decide(struct node_group *group, const Balancer__TargetGroup *wanted)
 {
-    enum suits best = SUITS_IF_ALL_ARE_SICK;
+    int best = 1;
 
-    for (size_t i = 0; i < wanted->n_targets && best != SUITS_HERE; i++)
-        if (suits(group, wanted, i) > best)
-            best = suits(group, wanted, i);
     for (size_t i = 0; i < wanted->n_targets; i++)
-        group->slots.items[group->places[i]].wanted.is_open = suits(group, wanted, i) == best;
+        if (rank(group, wanted, i) > best)
+            best = rank(group, wanted, i);
+    for (size_t i = 0; i < wanted->n_targets; i++)
+        group->slots.items[group->places[i]].wanted.is_open = rank(group, wanted, i) == best;
 }
 
 /* ---- what HAProxy has */
@@ -223,13 +231,15 @@ bool node_group_waits(const struct node_group *group, const Balancer__TargetGrou
     return false;
 }
 
-/* A target is healthy once it gets requests: until then the leader must not rely on it. */
+/* A target that is to get requests is healthy once it does: until then the leader must not rely on
+ * it. */
 static State__HealthState health_told(const struct target_checks *checks, const struct slot *slot,
-                                      bool is_draining)
+                                      const Balancer__Target *target)
 {
     State__HealthState health = target_health(checks);
+    bool is_spare = target->draining || (target->is_in_other_zone && !slot->wanted.is_open);
 
-    return health == STATE__HEALTH_STATE__HEALTH_HEALTHY && !slot->found.is_open && !is_draining
+    return health == STATE__HEALTH_STATE__HEALTH_HEALTHY && !slot->found.is_open && !is_spare
                ? STATE__HEALTH_STATE__HEALTH_UNKNOWN
                : health;
 }
@@ -245,7 +255,7 @@ static Balancer__TargetReport *report_new(const struct node_group *group,
     report->group_seq = group->slots.group;
     report->number = target->number;
     report->health = service == NODE_SERVES
-                         ? health_told(checks, &group->slots.items[place], target->draining)
+                         ? health_told(checks, &group->slots.items[place], target)
                          : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     report->reason = mem_string(target_reason(checks));
     report->description = mem_string(target_text(checks));

@@ -33,7 +33,7 @@ void node_group_use(struct node_group *group, const struct node_group_config *co
 
 /* Decide which targets get requests. Call when targets, or the health of one, may have changed. If
  * no target is healthy here, those get them that are so at other nodes and were not checked here
- * yet, or else the unhealthy ones. */
+ * yet, or else the unhealthy ones. Among equals, targets of other zones come last. */
 void node_group_decide(struct node_group *group, const Balancer__TargetGroup *wanted);
 
 /* What a look has found in the group's slots, and what was counted. */
