@@ -89,3 +89,19 @@ bool capability_is_of_machine(const Ecs__ContainerDefinition *definition)
             return true;
     return false;
 }
+
+bool capability_is_added(const Ecs__ContainerDefinition *definition, const char *capability)
+{
+    Ecs__ContainerDefinition unprivileged = *definition;
+
+    unprivileged.privileged = false;
+    return capability_is_given(&unprivileged, capability) && !is_in(of_docker, capability);
+}
+
+const char *capability_short_name(const char *name)
+{
+    for (const char *const *at = all; *at; at++)
+        if (is_same(name, *at))
+            return *at + strlen("CAP_");
+    return NULL;
+}

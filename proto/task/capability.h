@@ -20,3 +20,9 @@ bool capability_is_given(const Ecs__ContainerDefinition *definition, const char 
 /* Whether `add` has a capability that root in a user namespace cannot fully use: SYS_ADMIN,
  * SYS_TIME, MKNOD, "ALL". Others, such as NET_ADMIN, work on the container's own namespaces. */
 bool capability_is_of_machine(const Ecs__ContainerDefinition *definition);
+
+/* Whether `add` gives it a capability that is not among Docker's 14. */
+bool capability_is_added(const Ecs__ContainerDefinition *definition, const char *capability);
+
+/* "SYS_PTRACE", for each spelling of that; NULL if it is "ALL" or unknown. */
+const char *capability_short_name(const char *name);

@@ -98,3 +98,22 @@ bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker)
            has_only(option(docker, "o"), memory_options,
                     sizeof memory_options / sizeof *memory_options);
 }
+
+enum volume_use volume_use(const Ecs__RegisterTaskDefinitionRequest *definition,
+                           const Ecs__Volume *volume)
+{
+    enum volume_use use = VOLUME_UNUSED;
+
+    for (size_t i = 0; volume->name && i < definition->n_container_definitions; i++) {
+        const Ecs__ContainerDefinition *container = definition->container_definitions[i];
+
+        for (size_t j = 0; j < container->n_mount_points; j++) {
+            if (!is_text(container->mount_points[j]->source_volume, volume->name))
+                continue;
+            if (!container->mount_points[j]->read_only)
+                return VOLUME_WRITTEN;
+            use = VOLUME_READ;
+        }
+    }
+    return use;
+}

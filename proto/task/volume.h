@@ -23,3 +23,9 @@ const char *volume_memory_options(const Ecs__Volume *volume);
 
 /* Whether the driver's options are empty, or ask for a directory or a file system in memory. */
 bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker);
+
+enum volume_use { VOLUME_UNUSED, VOLUME_READ, VOLUME_WRITTEN };
+
+/* The most that a mount point of the definition's containers does with the volume. */
+enum volume_use volume_use(const Ecs__RegisterTaskDefinitionRequest *definition,
+                           const Ecs__Volume *volume);

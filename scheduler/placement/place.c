@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/efs/efs_volume.h"
@@ -43,26 +44,51 @@ char *place_reason_text(enum place_reason reason, const char *lacks)
     return mem_format("%s%s", reason_names[reason], reason == PLACE_PIECES ? lacks : "");
 }
 
+static const char zones_begin[] = "attribute:ecs.availability-zone in [";
+
 static char *mend_attribute(const char *lacks)
 {
-    static const char zones_begin[] = "attribute:ecs.availability-zone in [";
     const char *zones = strstr(lacks, zones_begin);
-    bool of_containers =
-        strstr(lacks, "ecs.capability.task-eni") || strstr(lacks, "cais.runtime == runc");
 
-    if (zones) {
-        zones += strlen(zones_begin);
-        return mem_format("Its subnets are in %.*s: if `cais workers list` shows no worker there, "
-                          "name other subnets. Otherwise the workers there lack some of this: %s.",
-                          (int)strcspn(zones, "]"), zones, lacks);
-    }
-    if (strstr(lacks, CONNECT_ATTRIBUTE))
-        return mem_format("It needs a worker of which this is true: %s. Service Connect needs "
-                          "workers that run containers (--runtime runc) and have haproxy.",
-                          lacks);
-    return mem_format("It needs a worker of which this is true: %s.%s", lacks,
-                      of_containers ? " Workers that run containers are such (--runtime runc)."
-                                    : "");
+    if (!zones)
+        return mem_format("It needs a worker of which this is true: %s.", lacks);
+    zones += strlen(zones_begin);
+    return mem_format("Its subnets are in %.*s: if `cais workers list` shows no worker there, "
+                      "name other subnets. Otherwise the workers there lack some of this: %s.",
+                      (int)strcspn(zones, "]"), zones, lacks);
+}
+
+/* Gives a sentence with the flags of `cais worker` that decide on these attributes, or "". A task
+ * with subnets more likely lacks a worker in their zones than one that runs containers. */
+static char *name_flags(const char *lacks)
+{
+    static const char runc[] = "--runtime runc";
+    static const struct {
+        const char *attribute, *flag;
+    } flags[] = {
+        {"cais.runtime == runc", runc},
+        {"ecs.capability.task-eni", runc},
+        {"ecs.capability.container-port-range", runc},
+        {"ecs.capability.firelens.", runc},
+        {CONNECT_ATTRIBUTE, runc},
+        {"cais.privileged", "--privileged"},
+        {"ecs.capability.env-files.s3", "--environment-files (or the managers' --s3)"},
+        {"cais.allow-host-paths", "--allow-host-paths"},
+        {"cais.allow-host-namespaces", "--allow-host-namespaces"},
+        {"cais.allow-devices", "--allow-devices"},
+        {"cais.allow-capabilities", "--allow-capabilities"},
+    };
+    scope(buffer_fini) struct buffer list = {0};
+
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
+        if (strstr(lacks, flags[i].attribute) && !strstr(buffer_text(&list), flags[i].flag) &&
+            !(flags[i].flag == runc && strstr(lacks, zones_begin)))
+            buffer_append_format(&list, "%s%s", list.len ? ", " : "", flags[i].flag);
+    if (list.len == 0)
+        return mem_string("");
+    return mem_format("Check these settings of the workers: %s.%s ", buffer_text(&list),
+                      strstr(lacks, CONNECT_ATTRIBUTE) ? " Service Connect needs haproxy there."
+                                                       : "");
 }
 
 /* Gives a text that goes before the others, which may be long enough to be cut. */
@@ -87,9 +113,10 @@ static char *mend_file_systems(const char *lacks)
 static char *mend_lack(const char *lacks)
 {
     scope(text_free) char *file_systems = mend_file_systems(lacks);
+    scope(text_free) char *flags = name_flags(lacks);
     scope(text_free) char *attribute = mend_attribute(lacks);
 
-    return mem_format("%s%s", file_systems, attribute);
+    return mem_format("%s%s%s", file_systems, flags, attribute);
 }
 
 char *place_mend_text(enum place_reason reason, const char *lacks)

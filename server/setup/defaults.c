@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/task/host_access.h"
 #include "server/base/settings.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
@@ -202,4 +203,14 @@ char *setup_add_defaults(const struct setup_request *request, struct config_file
                                              : add_worker_defaults(request, file);
     offer(file, "zone", machine);
     return problem;
+}
+
+void setup_confine_tasks(struct config_file *file)
+{
+    const char *runtime = config_file_get(file, "runtime");
+
+    if (!runtime || strcmp(runtime, "runc") != 0)
+        return;
+    for (enum host_kind kind = 0; kind < HOST_KINDS; kind++)
+        offer(file, host_access_setting(kind), "none");
 }

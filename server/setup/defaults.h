@@ -12,6 +12,10 @@ enum { SETUP_API_PORT = 4510, SETUP_RPC_PORT = 4511 };
 /* Add what a node needs and its file lacks. Returns NULL, or gives why that cannot be done. */
 char *setup_add_defaults(const struct setup_request *request, struct config_file *file);
 
+/* For a new worker that runs containers: allow tasks nothing of the machine that the file does not
+ * name. */
+void setup_confine_tasks(struct config_file *file);
+
 /* HOST:PORT, from that or from HOST, which may be an IPv6 address. Gives. */
 char *setup_with_port(const char *host, unsigned port);
 

@@ -220,7 +220,10 @@ static char *plan_settings(struct setup_plan *plan, const struct setup_request *
                           "to %s first",
                           request->role_name, plan->old_dir, dir);
     /* What the file of a member lacks, the operator may have taken out. */
-    return plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;
+    problem = plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;
+    if (plan->is_new && request->role == TOKEN_WORKER)
+        setup_confine_tasks(plan->file);
+    return problem;
 }
 
 char *setup_plan_init(struct setup_plan *plan, const struct setup_request *request)

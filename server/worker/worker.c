@@ -208,6 +208,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
         .file_systems = config->file_systems,
         .gpus = quantity_of(config->resources, config->resource_count, "GPU"),
         .privileged = config->privileged,
+        .host_policy = config->host_policy,
         .own_users = config->own_users,
         .cgroups = config->cgroups,
         .hides = hides(config),

@@ -47,6 +47,7 @@ struct worker_config {
     const char *secrets; /* As in runtime_config, like the next. */
     const char *environment_files;
     const struct file_system_settings *file_systems; /* As in runtime_config. */
+    const struct host_policy *host_policy;           /* As in runtime_config. */
     bool privileged;                                 /* Tasks may use privileged containers. */
     bool own_users;                                  /* As in runtime_config, like the next. */
     bool cgroups;

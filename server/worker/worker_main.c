@@ -231,6 +231,7 @@ int worker_main(int argc, char **argv)
             .environment_files = options.environment_files,
             .file_systems = &options.file_systems,
             .privileged = options.privileged,
+            .host_policy = &options.host_policy,
             .own_users = can_have_own_users(&options, dir),
             .cgroups = options.cgroups,
             .ended_log_bytes = (uint64_t)options.ended_logs_mib << 20,

@@ -40,6 +40,10 @@ enum {
     OPT_PROVIDER,
     OPT_RESOURCE,
     OPT_PRIVILEGED,
+    OPT_HOST_PATHS,
+    OPT_HOST_NAMESPACES,
+    OPT_DEVICES,
+    OPT_CAPABILITIES,
     OPT_FAULT_INJECTION,
     OPT_USERS,
     OPT_OCI,
@@ -95,6 +99,19 @@ const struct argp_option worker_flags[] = {
     {"privileged", OPT_PRIVILEGED, NULL, 0,
      "with --runtime runc: take tasks with privileged containers, which may do all that root may",
      0},
+    {"allow-host-paths", OPT_HOST_PATHS, "PATH[:ro],…", 0,
+     "with --runtime runc: the paths of this machine, and all below them, that tasks may have as "
+     "volumes; or none [all]",
+     0},
+    {"allow-host-namespaces", OPT_HOST_NAMESPACES, "NAME,…", 0,
+     "with --runtime runc: which of network, pid and ipc tasks may share with this machine; or "
+     "none [all]",
+     0},
+    {"allow-devices", OPT_DEVICES, "PATH,…", 0,
+     "with --runtime runc: the devices, or directories in /dev, that tasks may have; or none [all]",
+     0},
+    {"allow-capabilities", OPT_CAPABILITIES, "NAME,…", 0,
+     "with --runtime runc: the capabilities that tasks may add to Docker's 14; or none [all]", 0},
     {"user-namespaces", OPT_USERS, "auto|off", 0,
      "with --runtime runc: where it can be had, give containers users of their own, so that root "
      "in "
@@ -384,6 +401,46 @@ static bool is_one_of(const char *text, const char *a, const char *b)
     return !strcmp(text, a) || !strcmp(text, b);
 }
 
+static void add_host_attribute(struct argp_state *state, struct worker_options *out,
+                               enum host_kind kind, const char *name, const char *value)
+{
+    scope(text_free) char *attribute = host_access_attribute(kind, name);
+
+    if (out->attribute_count + BUILT_IN_MOST >= LIMIT_ATTRIBUTES)
+        settings_error(state, "--%s: more than %u allowed items, file systems and attributes",
+                       host_access_setting(kind), LIMIT_ATTRIBUTES - BUILT_IN_MOST);
+    add_built_in(out, attribute, value);
+}
+
+static void restrict_host(struct argp_state *state, struct worker_options *out, enum host_kind kind)
+{
+    scope(text_free) char *flag = mem_format("--%s", host_access_setting(kind));
+    scope(text_free) char *problem = host_policy_set(&out->host_policy, kind, out->allow[kind]);
+
+    complain(state, flag, problem);
+    if (!out->host_policy.restricts[kind])
+        return;
+    if (is_one_of(out->runtime, "process", "mixed"))
+        complain(state, flag,
+                 "nothing confines plain processes: give --runtime runc, or set this to all");
+    add_host_attribute(state, out, kind, NULL, NULL);
+}
+
+/* Of two attributes with one name the first counts, so those for writing go first. */
+static void add_host_policy(struct argp_state *state, struct worker_options *out)
+{
+    const struct host_items *allowed = &out->host_policy.allowed;
+
+    for (enum host_kind kind = 0; kind < HOST_KINDS; kind++)
+        if (out->allow[kind])
+            restrict_host(state, out, kind);
+    for (int read_only = 0; read_only < 2; read_only++)
+        for (size_t i = 0; i < allowed->count; i++)
+            if (allowed->items[i].read_only == read_only)
+                add_host_attribute(state, out, allowed->items[i].kind, allowed->items[i].name,
+                                   read_only ? "ro" : "rw");
+}
+
 static bool runs_containers(const char *runtime)
 {
     return is_one_of(runtime, "runc", "mixed");
@@ -540,6 +597,10 @@ static const struct option_field fields[] = {
     {OPT_PUBLIC, OPTION_TEXT, FIELD(public_addresses), 0, 0},
     {OPT_OVERLAY_PORT, OPTION_PORT, FIELD(overlay_port), 0, 0},
     {OPT_PRIVILEGED, OPTION_SWITCH, FIELD(privileged), 0, 0},
+    {OPT_HOST_PATHS, OPTION_TEXT, FIELD(allow[HOST_PATH]), 0, 0},
+    {OPT_HOST_NAMESPACES, OPTION_TEXT, FIELD(allow[HOST_NAMESPACE]), 0, 0},
+    {OPT_DEVICES, OPTION_TEXT, FIELD(allow[HOST_DEVICE]), 0, 0},
+    {OPT_CAPABILITIES, OPTION_TEXT, FIELD(allow[HOST_CAPABILITY]), 0, 0},
     {OPT_FAULT_INJECTION, OPTION_SWITCH, FIELD(fault_injection), 0, 0},
     {OPT_USERS, OPTION_AUTO, FIELD(own_users), 0, 0},
     {OPT_CGROUP, OPTION_AUTO, FIELD(cgroups), 0, 0},
@@ -589,6 +650,7 @@ static int parse(int key, char *arg, struct argp_state *state)
         check(state, out);
         add_groups(state, out);
         add_file_systems(state, out);
+        add_host_policy(state, out);
         return 0;
     default:
         return option_fields_set(state, worker_flags, fields, key, arg) == 0
@@ -654,6 +716,7 @@ void worker_options_fini(struct worker_options *out)
         ecs__attribute__free_unpacked(out->attributes[i], NULL);
     quantities_free(out->resources, out->resource_count);
     file_system_settings_fini(&out->file_systems);
+    host_policy_fini(&out->host_policy);
     free(out->oci);
     settings_free(out->arguments);
 }

@@ -15,6 +15,7 @@
 #include "proto/state.pb-c.h"
 #include "server/disk/disk_options.h"
 #include "server/worker/images/image_options.h"
+#include "server/worker/spec/host_policy.h"
 #include "server/worker/volumes/file_system_settings.h"
 
 struct worker_options {
@@ -51,6 +52,8 @@ struct worker_options {
     Ecs__Attribute *attributes[LIMIT_ATTRIBUTES];
     size_t attribute_count;
     struct file_system_settings file_systems;
+    const char *allow[HOST_KINDS]; /* The texts of --allow-...; NULL: not given. */
+    struct host_policy host_policy;
     struct image_options images;
     struct disk_options disk;
     State__Quantity **resources; /* Sorted by name. */

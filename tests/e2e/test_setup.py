@@ -94,6 +94,17 @@ def test_no_token_is_left_and_no_second_cluster_can_begin(site):
         assert not any(re.search("token|bootstrap|join", each.read_text()) for each in files)
 
 
+def test_a_new_worker_is_strict_and_an_existing_one_keeps_its_settings(site):
+    b = site.machines["b"]
+    file = b.file("/etc/cais/worker.conf")
+    strict = file.read_text()
+    assert re.findall(r"^allow-(\S+) = none$", strict, re.M) == ["host-paths", "host-namespaces", "devices", "capabilities"]
+    file.write_text(re.sub(r"allow-.*\n", "", strict))
+    assert "is set up already" in shell(b, "cais setup worker").stdout
+    assert "allow-" not in file.read_text()
+    file.write_text(strict)
+
+
 def test_the_same_again_changes_nothing(site):
     b = site.machines["b"]
     before = traces(b), shell(b, "cat /etc/cais/*; cais token list").stdout

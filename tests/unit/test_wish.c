@@ -16,7 +16,9 @@ static const struct {
      "attribute:cais.runtime == runc"},
     {"processes of the task's own, too", ",'pidMode':'task'", "attribute:cais.runtime == runc"},
     {"and memory", ",'ipcMode':'none'", "attribute:cais.runtime == runc"},
-    {"the machine's, all have", ",'pidMode':'host','ipcMode':'host'", NULL},
+    {"the machine's take a worker that allows them", ",'pidMode':'host'",
+     "(attribute:cais.allow-host-namespaces !exists || "
+     "attribute:cais.allow-host-namespaces.pid exists)"},
     {"both", ",'runtimePlatform':{'cpuArchitecture':'X86_64'},'volumes':[{'name':'v'}]",
      "(attribute:ecs.cpu-architecture !exists || attribute:ecs.cpu-architecture == x86_64) && "
      "(attribute:cais.volumes exists || attribute:cais.runtime == runc)"},

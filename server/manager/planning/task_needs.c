@@ -5,6 +5,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/efs/efs_volume.h"
+#include "proto/limits/ecs.h"
+#include "proto/task/host_access.h"
 #include "proto/task/quantity.h"
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
@@ -86,6 +88,24 @@ static void add_made_network(struct buffer *out, const struct vpc_choice *networ
         buffer_append_format(out, " && (%s)", zones);
 }
 
+/* Call last. What does not fit into a query is left to the worker, which checks it all. */
+static void add_host_access(struct buffer *out, const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    scope(host_items_fini) struct host_items requests = {0};
+
+    host_access_requests(spec, &requests);
+    for (size_t i = 0; i < requests.count; i++) {
+        size_t before = out->len;
+
+        buffer_append_text(out, before ? " && " : "");
+        host_access_query(&requests.items[i], out);
+        if (out->len > LIMIT_QUERY_CHARS) {
+            out->len = before;
+            return;
+        }
+    }
+}
+
 /* An expression for the attributes that the worker must have. Gives; NULL: it needs none. */
 static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
                          const struct task_rules *asked)
@@ -102,6 +122,7 @@ static char *platform_of(const Ecs__RegisterTaskDefinitionRequest *spec,
         add_made_network(&text, asked->network);
     if (asked->connects)
         add_need(&text, &(struct task_requirement){.name = CONNECT_ATTRIBUTE});
+    add_host_access(&text, spec);
     return text.len ? mem_string(buffer_text(&text)) : NULL;
 }
 

@@ -28,6 +28,7 @@
 #include "server/worker/runtime/tree.h"
 #include "server/worker/users/oci_user.h"
 #include "server/worker/volumes/file_systems.h"
+#include "server/worker/volumes/host_volumes.h"
 #include "server/worker/volumes/volumes.h"
 
 static const char seccomp_profile[] = "/usr/share/containers/seccomp.json";
@@ -313,6 +314,9 @@ const char *bundle_enter(const Supervise__Spec *spec, const Supervise__Container
         return errno = 0, problem;
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return "mount namespace";
+    problem = first ? host_volumes_mount(spec, "../../volumes") : NULL;
+    if (problem)
+        return errno = 0, problem;
     hide_hybrid();
     protect(runtime);
     return first ? bundle_files_mount(container) : bundle_files_enter(container);

@@ -68,6 +68,7 @@ struct runtime {
 };
 
 struct file_system_settings;
+struct host_policy;
 
 struct runtime_config {
     const char *dir;     /* Absolute; task_dir_init() was called on it. */
@@ -80,6 +81,7 @@ struct runtime_config {
     uint32_t gpus; /* Count of GPUs that tasks may use. */
     const char *environment_files;
     const struct file_system_settings *file_systems; /* Borrowed until close; NULL: none. */
+    const struct host_policy *host_policy; /* Borrowed until close; NULL: all is allowed. */
     const char *oci; /* The OCI runtime, an absolute path. NULL: tasks are plain processes. */
     bool mixed;      /* Tasks that name no image are plain processes (plain_task.h). */
     bool privileged; /* Allow privileged containers. */

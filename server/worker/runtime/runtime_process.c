@@ -378,6 +378,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->secrets = mem_string(config->secrets);
     process->environment_files = mem_string(config->environment_files);
     process->file_systems = config->file_systems;
+    process->host_policy = config->host_policy;
     process->gpus = config->gpus;
     process->oci = mem_string(config->oci);
     process->mixed = config->mixed;

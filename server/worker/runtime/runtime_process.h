@@ -17,6 +17,7 @@ struct process_runtime {
     bool mixed; /* As runtime_config has it. */
     bool privileged, own_users, hides;
     const struct file_system_settings *file_systems;
+    const struct host_policy *host_policy;
     uint32_t gpus;
     struct cgroup_base cgroups; /* Without directories: tasks get none. */
     struct rng rng;

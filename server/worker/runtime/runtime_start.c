@@ -275,6 +275,7 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
         .file_systems = process->file_systems,
         .runtime = process_oci(process, definition),
         .privileged = process->privileged,
+        .host_policy = process->host_policy,
         .own_users = process->own_users,
         .cgroup_path = process->cgroups.path,
         .memory_by_rlimit = !process->cgroups.dir_count,

@@ -467,6 +467,8 @@ int spec_make(const struct spec_source *spec_source, Supervise__Spec **out, char
     if (spec_source->runtime)
         set_runtime(spec_source, spec);
     problem = check_requirements(spec_source);
+    if (!problem && spec_source->host_policy)
+        problem = host_policy_apply(spec_source->host_policy, spec_source->definition, spec);
     if (!problem)
         problem = set_proxy(spec);
     if (!problem)

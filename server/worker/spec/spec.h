@@ -13,6 +13,7 @@
 #include "proto/supervise.pb-c.h"
 #include "proto/worker.pb-c.h"
 #include "server/worker/runtime/cgroup.h"
+#include "server/worker/spec/host_policy.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/file_system_settings.h"
 
@@ -40,9 +41,10 @@ struct spec_source {
 
     /* The OCI runtime, an absolute path; NULL: containers are plain processes. */
     const char *runtime;
-    const char *cgroup_path; /* With a runtime: the parent of tasks' groups. */
-    bool privileged;         /* Allow privileged containers. */
-    bool own_users;          /* Containers can have user IDs of their own (task_users.h). */
+    const char *cgroup_path;               /* With a runtime: the parent of tasks' groups. */
+    bool privileged;                       /* Allow privileged containers. */
+    const struct host_policy *host_policy; /* NULL: all is allowed. */
+    bool own_users; /* Containers can have user IDs of their own (task_users.h). */
 
     /* There is no control group: limit memory by RLIMIT_DATA. That holds for each process, not for
      * their sum; RLIMIT_AS would count what Go and Java reserve and never use. */

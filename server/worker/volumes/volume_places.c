@@ -34,21 +34,6 @@ static void add_volume(struct search *search, const Ecs__Volume *volume)
     }
 }
 
-static bool is_written(const Ecs__RegisterTaskDefinitionRequest *definition, const char *volume)
-{
-    for (size_t i = 0; i < definition->n_container_definitions; i++) {
-        const Ecs__ContainerDefinition *container = definition->container_definitions[i];
-
-        for (size_t j = 0; j < container->n_mount_points; j++) {
-            const Ecs__MountPoint *point = container->mount_points[j];
-
-            if (!point->read_only && point->source_volume && !strcmp(point->source_volume, volume))
-                return true;
-        }
-    }
-    return false;
-}
-
 static void add_directories(struct search *search)
 {
     for (size_t i = 0; i < search->definition->n_container_definitions; i++) {
@@ -65,7 +50,7 @@ void volume_places(const Ecs__RegisterTaskDefinitionRequest *definition, const c
     struct search search = {.definition = definition, .dir = dir, .out = out};
 
     for (size_t i = 0; i < definition->n_volumes; i++)
-        if (definition->volumes[i]->name && is_written(definition, definition->volumes[i]->name))
+        if (volume_use(definition, definition->volumes[i]) == VOLUME_WRITTEN)
             add_volume(&search, definition->volumes[i]);
     if (as_processes)
         add_directories(&search);

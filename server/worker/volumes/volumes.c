@@ -20,6 +20,7 @@
 #include "server/worker/release.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
+#include "server/worker/volumes/host_volumes.h"
 
 enum {
     COPY_PATIENCE_MS = 600000, /* An image may hold a database. */
@@ -155,6 +156,10 @@ static char *find_source(const Supervise__Spec *spec, const Supervise__Container
     const char *directory = volume_directory(volume);
     const char *options = volume_memory_options(volume);
 
+    if (host_volumes_have(spec, volume->name)) {
+        *out = path_in(".", volume->name);
+        return NULL;
+    }
     *out = directory ? mem_string(directory) : own_path(volume);
     if (volume->efs_volume_configuration || access(*out, F_OK) == 0)
         return NULL;

@@ -2,6 +2,7 @@
  * Finds and makes what a container has of this machine: the volumes of its task, and devices.
  *
  *   host.sourcePath, o bind     that path; a missing directory is made
+ *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h puts it
  *   neither, or scope task      tasks/ID/volumes/NAME, removed with the task; or a tmpfs there
  *   scope shared                DIR/volumes/NAME, which stays
  *   efsVolumeConfiguration      tasks/ID/volumes/NAME, where file_systems.h puts it
