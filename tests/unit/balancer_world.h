@@ -366,6 +366,16 @@ static inline void client_close(struct client *client)
     free(client->request);
 }
 
+/* Open a WebSocket: from then on the target says what it hears. */
+static inline void client_upgrade(struct client *client, unsigned port)
+{
+    client_ask(client, port,
+               mem_string("GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: "
+                          "websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+                          "Sec-WebSocket-Version: 13\r\n\r\n"));
+    loop_until(strstr(buffer_text(&client->answer), "101 "));
+}
+
 static inline char *request_for(const char *method, const char *path, const char *headers)
 {
     return mem_format("%s %s HTTP/1.1\r\nHost: web.example.com\r\nConnection: close\r\n%s\r\n",

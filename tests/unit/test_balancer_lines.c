@@ -293,7 +293,6 @@ TEST(checks_and_connections_begin_with_the_proxy_header, .rows = ROWS(checks))
 
 /* ---- connections that last */
 
-/* The answer to a request with `Upgrade` is 101, and from then on the target says what it hears. */
 TEST(a_websocket_lives_while_its_target_drains_and_through_a_reload)
 {
     Balancer__Configuration *made[3];
@@ -308,11 +307,7 @@ TEST(a_websocket_lives_while_its_target_drains_and_through_a_reload)
     add_listener(made[2], 4, PORT + 1, fixed("200", "new"));
     serve(1, made[0]);
     until_answers(PORT, ONE);
-    client_ask(&socket, PORT,
-               mem_string("GET /ws HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: "
-                          "websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
-                          "Sec-WebSocket-Version: 13\r\n\r\n"));
-    loop_until(strstr(buffer_text(&socket.answer), "101 "));
+    client_upgrade(&socket, PORT);
     serve(2, made[1]);
     client_say(&socket, "one");
     loop_until(strstr(buffer_text(&socket.answer), "one"));

@@ -71,8 +71,10 @@ static void change(struct rng *rng, struct backend *backend, struct slots *slots
             there[target] = slots_take(slots, target, "10.0.0.1", (uint32_t)target) != NULL;
         return;
     case 1:
-        if (slot && there[target])
+        if (slot && there[target]) {
             slot_leave(slot);
+            slot->is_to_cut = true;
+        }
         there[target] = false;
         return;
     case 2:

@@ -101,7 +101,15 @@ TEST(attributes_are_checked, .rows = ROWS(values))
 {
     const struct attribute_case *now = &values[_i];
 
-    ck_assert_int_eq(attribute_check(now->of, now->key, now->value), now->outcome);
+    ck_assert_int_eq(attribute_check(now->of, now->key, now->value, 3), now->outcome);
+}
+
+TEST(what_0_2_0_refuses_is_taken_from_level_3_on)
+{
+    static const char key[] = "target_health_state.unhealthy.connection_termination.enabled";
+
+    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 2), ATTRIBUTE_IS_UNSUPPORTED);
+    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 3), ATTRIBUTE_IS_FINE);
 }
 
 TEST(what_was_not_changed_has_its_default)

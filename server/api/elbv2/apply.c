@@ -132,8 +132,13 @@ int attributes_change(struct apply *a, enum attribute_of of, const char *what,
                       Elbv2__Attribute *const *asked, size_t asked_count,
                       Elbv2__Attribute ***changed, size_t *changed_count)
 {
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r < 0)
+        return err_up(r);
     for (size_t i = 0; i < asked_count; i++) {
-        enum attribute_outcome outcome = attribute_check(of, asked[i]->key, asked[i]->value);
+        enum attribute_outcome outcome = attribute_check(of, asked[i]->key, asked[i]->value, level);
 
         if (outcome != ATTRIBUTE_IS_FINE)
             return attribute_refuse(a, outcome, what, asked[i]);

@@ -9,6 +9,7 @@
 enum form {
     AS_IT_IS, /* No value but the default one. */
     SWITCH,   /* "true" or "false". */
+    SWITCH_AT_3, /* The same from level 3 on, and AS_IT_IS before. */
     NUMBER,   /* From low to high. */
     NUMBER_OR_DEFAULT,
     CHOICE, /* One of `choices`, which are separated by spaces. */
@@ -116,7 +117,7 @@ static const struct row of_network_group[] = {
     {"proxy_protocol_v2.enabled", OFF, SWITCH, 0, 0, NULL},
     {"load_balancing.cross_zone.enabled", "use_load_balancer_configuration", CHOICE, 0, 0,
      "use_load_balancer_configuration true false"},
-    {"target_health_state.unhealthy.connection_termination.enabled", ON, AS_IT_IS, 0, 0, NULL},
+    {"target_health_state.unhealthy.connection_termination.enabled", ON, SWITCH_AT_3, 0, 0, NULL},
     {"target_health_state.unhealthy.draining_interval_seconds", "0", AS_IT_IS, 0, 0, NULL},
     HEALTH_ROWS,
     {NULL, NULL, AS_IT_IS, 0, 0, NULL},
@@ -220,7 +221,7 @@ static bool is_printable(const char *value, size_t most)
     return strlen(value) <= most;
 }
 
-enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value)
+enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value, uint32_t level)
 {
     const struct row *row = row_of(of, key ? key : "");
     bool is_fine = false;
@@ -231,10 +232,13 @@ enum attribute_outcome attribute_check(enum attribute_of of, const char *key, co
         return ATTRIBUTE_IS_INVALID;
     if (strcmp(value, row->value) == 0)
         return ATTRIBUTE_IS_FINE;
+    if (row->form == SWITCH_AT_3 && level < 3)
+        return ATTRIBUTE_IS_UNSUPPORTED;
     switch (row->form) {
     case AS_IT_IS:
         return ATTRIBUTE_IS_UNSUPPORTED;
     case SWITCH:
+    case SWITCH_AT_3:
         is_fine = is_choice(value, ON " " OFF);
         break;
     case NUMBER:

@@ -33,7 +33,8 @@ enum attribute_outcome {
     ATTRIBUTE_IS_INVALID,     /* It cannot have this value. */
     ATTRIBUTE_IS_UNSUPPORTED, /* AWS knows the value, and Cais does not. */
 };
-enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value);
+/* level: the cluster's. */
+enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value, uint32_t level);
 
 /* The attribute's value among those that were changed, or else its default. Borrowed; NULL: there
  * is no such attribute. */

@@ -128,6 +128,7 @@ static void use(struct node *node, uint64_t version, Balancer__Configuration *co
     char **problems = problems_for(node, configuration);
 
     requests_use(node->requests, configuration);
+    node_note_deleted(node, configuration);
     drop(node, node->groups);
     node->configuration = configuration;
     node->version = version;
@@ -311,6 +312,7 @@ void node_close(struct node *node)
     proxy_close(node->proxy);
     free(node->refused);
     node_refusals_fini(node);
+    node_old_fini(node);
     node_forget_asked(node);
     free(node->certificates);
     free(node->wanted_shape);

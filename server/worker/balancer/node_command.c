@@ -152,7 +152,7 @@ static void slot_obeyed(struct node *node, const struct node_asked *asked)
 
     if (slot && slot->found.port) /* A group that has gone and come back is looked at first. */
         slot_done(slot, asked->command);
-    node->looks_next |= asked->command == SLOT_CLOSE || asked->command == SLOT_CUT;
+    node->looks_next |= asked->command == SLOT_CLOSE;
     if (asked->command == SLOT_OPEN) /* From now on the target counts as healthy here. */
         node->changed(node->context);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/health/target_checks.h"
 
 enum {
@@ -154,15 +155,59 @@ static int rank(const struct node_group *group, const Balancer__TargetGroup *wan
     return how == SUITS_NOT ? 0 : 2 * (int)how - wanted->targets[i]->is_in_other_zone;
 }
 
+/* Application load balancers have neither attribute: they cut what is left at a target that has
+ * gone, and nothing at an unhealthy one. */
+static bool cuts_at_gone(const Balancer__TargetGroup *wanted)
+{
+    return !SETTING_IS(wanted, "deregistration_delay.connection_termination.enabled", "false");
+}
+
+static bool cuts_at_unhealthy(const Balancer__TargetGroup *wanted)
+{
+    return SETTING_IS(wanted, "target_health_state.unhealthy.connection_termination.enabled",
+                      "true");
+}
+
 void node_group_decide(struct node_group *group, const Balancer__TargetGroup *wanted)
 {
     int best = 1;
+    bool cuts;
 
     for (size_t i = 0; i < wanted->n_targets; i++)
         if (rank(group, wanted, i) > best)
             best = rank(group, wanted, i);
-    for (size_t i = 0; i < wanted->n_targets; i++)
-        group->slots.items[group->places[i]].wanted.is_open = rank(group, wanted, i) == best;
+    cuts = best > 2 * SUITS_IF_ALL_ARE_SICK && cuts_at_unhealthy(wanted);
+    for (size_t i = 0; i < wanted->n_targets; i++) {
+        struct slot *slot = &group->slots.items[group->places[i]];
+
+        slot->wanted.is_open = rank(group, wanted, i) == best;
+        slot->is_to_cut = cuts && suits(group, wanted, i) == SUITS_IF_ALL_ARE_SICK;
+    }
+    cuts = cuts_at_gone(wanted);
+    for (size_t i = 0; i < group->slots.count; i++)
+        group->slots.items[i].is_to_cut |= cuts && group->slots.items[i].is_leaving;
+}
+
+static bool is_at(const struct slot *slot, const struct server_row *row)
+{
+    return slot->target && slot->wanted.port == row->port &&
+           strcmp(slot->wanted.address, row->address) == 0;
+}
+
+/* An address has no slot if its target went while no agent ran, and two if it came back. */
+bool node_group_cuts(const struct node_group *group, const Balancer__TargetGroup *wanted,
+                     const struct server_row *row)
+{
+    bool has_slot = false;
+
+    for (size_t i = 0; i < group->slots.count; i++) {
+        if (!is_at(&group->slots.items[i], row))
+            continue;
+        if (group->slots.items[i].is_to_cut)
+            return true;
+        has_slot = true;
+    }
+    return !has_slot && cuts_at_gone(wanted);
 }
 
 /* ---- what HAProxy has */
@@ -190,8 +235,7 @@ static void see_old(struct node_group *group, const struct server_row *row, bool
     for (size_t i = 0; i < group->slots.count && sessions > 0; i++) {
         struct slot *slot = &group->slots.items[i];
 
-        if (slot->target && slot->wanted.port == row->port &&
-            strcmp(slot->wanted.address, row->address) == 0)
+        if (is_at(slot, row))
             slot->sessions += sessions;
     }
 }
@@ -223,7 +267,7 @@ static bool is_idle(const struct slot *slot)
 bool node_group_waits(const struct node_group *group, const Balancer__TargetGroup *wanted)
 {
     for (size_t i = 0; i < group->slots.count; i++)
-        if (group->slots.items[i].is_leaving)
+        if (group->slots.items[i].is_leaving && group->slots.items[i].is_to_cut)
             return true;
     for (size_t i = 0; i < wanted->n_targets; i++)
         if (wanted->targets[i]->draining && !is_idle(&group->slots.items[group->places[i]]))

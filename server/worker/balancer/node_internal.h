@@ -1,7 +1,7 @@
 /*
  * A node's state, for the files that make it up: node.c (life, configuration, reports), node_turn.c
  * (what is done next), node_command.c (what is changed while HAProxy runs), node_load.c (files,
- * starts and reloads).
+ * starts and reloads), node_old.c (processes that were replaced).
  */
 #pragma once
 
@@ -32,6 +32,24 @@ struct refusal {
     uint64_t listener;
     uint64_t digest; /* Of what it was. */
     char *text;      /* HAProxy's words. */
+};
+
+/* Beyond so many processes that were replaced, one is ended with its connections. */
+enum { OLD_PROCESSES_MOST = 32 };
+
+struct deleted_listener {
+    uint64_t seq;
+    uint64_t until_ms; /* Its connections may go on until then. */
+};
+
+/* What is to be cut in processes that were replaced, as of the last look. */
+struct old_processes {
+    pid_t pids[OLD_WORKERS_MOST]; /* Those that have such sessions, and are yet to be asked. */
+    size_t pid_count;
+    struct seen_row *servers;
+    size_t server_count;
+    struct deleted_listener *deleted;
+    size_t deleted_count;
 };
 
 enum { ASKED_MOST = 128 };
@@ -91,6 +109,7 @@ struct node {
     struct buffer wanted_weights;         /* and these with it, */
     enum certificate_state *certificates; /* and this, for each of the configuration's. */
     struct loading loading;
+    struct old_processes old;
     struct refusal *refusals;
     size_t refusal_count;
     char *refused;        /* The shape that HAProxy has refused, or NULL. */
@@ -142,6 +161,19 @@ char *node_next_weight(struct node *node);
 
 /* HAProxy has this line now. */
 void node_weight_done(struct node *node, const char *line);
+
+/* ---- node_old.c */
+
+/* Note the listeners that the next configuration no longer has. */
+void node_note_deleted(struct node *node, const Balancer__Configuration *next);
+
+/* HAProxy was looked at: find the sessions to cut, and end a process if there are too many. */
+void node_see_old(struct node *node, const struct seen *seen);
+
+/* Cut them in the next process. False: none is left. */
+bool node_cut_old(struct node *node);
+
+void node_old_fini(struct node *node);
 
 /* ---- node_refusals.c */
 

@@ -19,6 +19,7 @@
 enum {
     TRY_AGAIN_MS = 2000, /* A listener's port may be free by then. */
     LOAD_PAUSE_MS = 1000,
+    OLD_PAUSES_MOST = 2,
     LOAD_PATIENCE_MS = 15000,
     START_PAUSE_MS = 500,
     START_PAUSE_MOST_MS = 10000,
@@ -221,9 +222,10 @@ static void replace(struct buffer *to, struct buffer *from)
 static uint64_t pause_ms(const struct node *node)
 {
     uint64_t pause = (uint64_t)START_PAUSE_MS * node->start_count;
+    size_t old_count = node->processes.old_count;
 
-    if (node->processes.worker)
-        return LOAD_PAUSE_MS * (1 + node->processes.old_count);
+    if (node->processes.worker) /* Changes are bundled the more, the more processes are left. */
+        return LOAD_PAUSE_MS * (1 + (old_count < OLD_PAUSES_MOST ? old_count : OLD_PAUSES_MOST));
     return pause < START_PAUSE_MOST_MS ? pause : START_PAUSE_MOST_MS;
 }
 

@@ -57,6 +57,8 @@ static void looked(void *context, const struct seen *seen)
         node->is_seen = true;
         node_settle_targets(node);
     }
+    if (seen)
+        node_see_old(node, seen);
     is_urgent = waits(node) || !node->processes.worker;
     node->look_ms =
         now_ms + (is_urgent ? LOOK_SOON_MS + took_ms * SOON_SHARE : LOOK_MS + took_ms * LOOK_SHARE);
@@ -167,7 +169,7 @@ void node_turn(struct node *node)
         reload(node, now_ms);
     else if (now_ms < node->wary_ms)
         sleep_until(node, now_ms, node->wary_ms);
-    else if (node_command(node)) /* Also while a file is loaded: targets cannot wait. */
+    else if (node_command(node) || node_cut_old(node)) /* Also while a file is loaded. */
         return;
     else if (node->loading.is_on)
         sleep_until(node, now_ms, node->look_ms);

@@ -86,8 +86,10 @@ enum slot_command slot_next(const struct slot *slot)
         return SLOT_FITS;
     if (slot->found.is_open && (!slot->wanted.is_open || is_wrong))
         return SLOT_CLOSE;
+    if (slot->is_to_cut && slot->is_looked_at && slot->sessions > 0)
+        return SLOT_CUT;
     if (slot->is_leaving)
-        return slot->is_looked_at && slot->sessions > 0 ? SLOT_CUT : SLOT_FITS;
+        return SLOT_FITS;
     if (is_wrong)
         return SLOT_ADDRESS;
     return slot->wanted.is_open && !slot->found.is_open ? SLOT_OPEN : SLOT_FITS;

@@ -22,7 +22,8 @@ struct slot_state {
 
 struct slot {
     uint64_t target; /* Its number; 0: the slot is free. */
-    bool is_leaving; /* The target is no longer there: what is left at it is cut off. */
+    bool is_leaving; /* The target is no longer there. */
+    bool is_to_cut;  /* Once the slot is closed, what is left at it is cut off. */
     struct slot_state wanted;
     struct slot_state found; /* What HAProxy has, as far as we know. Port 0: no such slot. */
     uint32_t sessions;       /* Of all of HAProxy's processes at this target, at the last look. */

@@ -236,3 +236,26 @@ bool stat_read(const char *text, const struct stat_reader *reader)
         read_info(line, reader);
     return true;
 }
+
+/* ---- show sess */
+
+bool session_read(const char **text, struct session_row *out)
+{
+    while (*text && **text) {
+        char line[FIELD_MOST * 2]; /* Or else sscanf() measures the whole answer each time. */
+        struct session_row row = {0};
+        int count;
+
+        snprintf(line, sizeof line, "%.*s", (int)strcspn(*text, "\n"), *text);
+        *text = next_line(*text);
+        count = sscanf(line, "%" SCNx64 ": proto=%*s src=%*s fe=l%" SCNu64 " be=g%" SCNu64 " srv=s%zu",
+                       &row.id, &row.listener, &row.group, &row.slot);
+        if (count < 2)
+            continue;
+        if (count < 4)
+            row.group = 0;
+        *out = row;
+        return true;
+    }
+    return false;
+}

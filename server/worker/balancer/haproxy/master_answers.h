@@ -60,3 +60,14 @@ struct stat_reader {
 /* Call the reader for every row, and for what `show info` says behind them. False: this is no such
  * answer. */
 bool stat_read(const char *text, const struct stat_reader *reader);
+
+/* Of `show sess`: a request or connection of a listener. */
+struct session_row {
+    uint64_t id; /* For `shutdown session`. */
+    uint64_t listener;
+    uint64_t group; /* With the next: its target. 0: it has none. */
+    size_t slot;
+};
+
+/* Read the next such row from *text, and move that behind it. False: there is no more. */
+bool session_read(const char **text, struct session_row *out);

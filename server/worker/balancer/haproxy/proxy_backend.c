@@ -9,7 +9,12 @@
 
 #define APP_COOKIE "AWSALBAPP-0"
 
-enum { IDLE_S = 60, TCP_IDLE_S = 350, DAY_S = 86400 };
+enum {
+    IDLE_S = 60,
+    TCP_IDLE_S = 350,
+    DAY_S = 86400,
+    FOREVER_S = 2000000, /* HAProxy counts milliseconds in 31 bits. */
+};
 
 /* ---- whose group it is */
 
@@ -177,6 +182,17 @@ static void append_retries(struct buffer *out)
                             "if { var(txn.asks) -m found }\n");
 }
 
+/* A connection of a network load balancer lives on TCP keepalives, which HAProxy does not see. So
+ * it does not count how long there is no data, and the kernel finds out whether the peers live. */
+static void append_lifetime(struct buffer *out, uint32_t idle_s)
+{
+    buffer_append_format(out,
+                         "    timeout tunnel %1$ds\n    timeout server-fin %2$us\n"
+                         "    default-server tcp-ut %2$us\n",
+                         FOREVER_S, idle_s);
+    proxy_append_keepalive(out, "srv", idle_s);
+}
+
 void proxy_group_append(struct buffer *out, const struct proxy_file *file,
                         const Balancer__TargetGroup *group)
 {
@@ -190,6 +206,8 @@ void proxy_group_append(struct buffer *out, const struct proxy_file *file,
         proxy_log_append_backend(out, listener);
         append_failures(out);
         append_retries(out);
+    } else {
+        append_lifetime(out, idle_of(listener, true));
     }
     if (proxy_group_has_source(file, slots_of(file, group)))
         buffer_append_format(out, "    source %s\n", file->source);

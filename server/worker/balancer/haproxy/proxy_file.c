@@ -10,11 +10,9 @@
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/master_answers.h"
 #include "server/worker/balancer/haproxy/master_ask.h"
-#include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/haproxy/proxy_words.h"
 
 enum {
-    DELAY_S = 300,          /* ELBv2's default. */
     DESCRIPTORS = 1 << 18,  /* HAProxy takes memory for as many as it may open. */
     CERTIFICATE_BYTES = 16, /* Of the digest that is a certificate's name. */
 };
@@ -33,28 +31,21 @@ char *certificate_file(const char *arn)
     return mem_format("%s.pem", hex_put(digest, CERTIFICATE_BYTES, name));
 }
 
-/* A process that was replaced may go on for as long as a target may drain. */
-static uint32_t longest_delay(const Balancer__Configuration *configuration)
+void proxy_append_keepalive(struct buffer *out, const char *side, uint32_t idle_s)
 {
-    uint32_t longest = 1;
-
-    for (size_t i = 0; i < configuration->n_groups; i++) {
-        uint32_t delay = SETTING_NUMBER(configuration->groups[i],
-                                        "deregistration_delay.timeout_seconds", DELAY_S);
-
-        longest = delay > longest ? delay : longest;
-    }
-    return longest;
+    buffer_append_format(out,
+                         "    option %1$stcpka\n    %1$stcpka-idle %2$us\n    %1$stcpka-intvl %3$us\n",
+                         side, (idle_s + 1) / 2, (idle_s + 9) / 10);
 }
 
 static void append_global(struct buffer *out, const struct proxy_file *file)
 {
     buffer_append_format(out,
-                         "global\n    hard-stop-after %us\n    close-spread-time %ds\n"
+                         "global\n    close-spread-time %ds\n"
                          "    fd-hard-limit %d\n"
                          "    stats socket unix@" WORKER_SOCKET " mode 600 level admin\n"
                          "    tune.ssl.default-dh-param 2048\n",
-                         longest_delay(file->configuration), PROXY_CLOSE_S, DESCRIPTORS);
+                         PROXY_CLOSE_S, DESCRIPTORS);
     if (file->user)
         buffer_append_format(out, "    user %s\n    group %s\n", file->user, file->user);
     buffer_append_text(out, "\ndefaults\n"

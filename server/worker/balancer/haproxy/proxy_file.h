@@ -54,6 +54,10 @@ void proxy_listener_append(struct buffer *out, const struct proxy_file *file,
 void proxy_group_append(struct buffer *out, const struct proxy_file *file,
                         const Balancer__TargetGroup *group);
 
+/* Append the lines by which TCP probes a peer, and gives up one that is silent for idle_s. side:
+ * "cli" or "srv". The peer's line needs `tcp-ut` with that time, too. */
+void proxy_append_keepalive(struct buffer *out, const char *side, uint32_t idle_s);
+
 /* Whether a group's targets are called from the file's source. slots may be NULL. */
 bool proxy_group_has_source(const struct proxy_file *file, const struct slots *slots);
 

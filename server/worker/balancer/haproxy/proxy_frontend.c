@@ -12,6 +12,11 @@
 
 enum { IDLE_S = 60, TCP_IDLE_S = 350, CLIENT_S = 3600 };
 
+static uint32_t tcp_idle_s(const Balancer__Listener *listener)
+{
+    return SETTING_NUMBER(listener, "tcp.idle_timeout.seconds", TCP_IDLE_S);
+}
+
 /* ---- TLS */
 
 /* ELBv2's names of policies tell the oldest version that they allow. */
@@ -53,6 +58,8 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener)
         word_append(out, listener->shared_address);
         buffer_append_format(out, ":%u", listener->port);
     }
+    if (protocol_is_opaque(listener->protocol))
+        buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
     if (strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0) {
         buffer_append_format(out, " ssl crt-list certificates/l%" PRIu64 ".list ssl-min-ver %s",
                              listener->seq, oldest_tls(listener->ssl_policy));
@@ -237,8 +244,8 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
 static void append_tcp(struct buffer *out, const struct proxy_file *file,
                        const Balancer__Listener *listener)
 {
-    buffer_append_format(out, "    mode tcp\n    timeout client %us\n",
-                         SETTING_NUMBER(listener, "tcp.idle_timeout.seconds", TCP_IDLE_S));
+    buffer_append_format(out, "    mode tcp\n    timeout client-fin %us\n", tcp_idle_s(listener));
+    proxy_append_keepalive(out, "cli", tcp_idle_s(listener));
     append_pick(out, file, listener, "tcp-request content");
 }
 

@@ -1,0 +1,207 @@
+/*
+ * Processes of HAProxy that were replaced. Each lives until its last connection ends, so a reload
+ * cuts none. Their backends take no commands: sessions that have to end are listed, and shut down
+ * one by one.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "proto/base/mem.h"
+#include "server/base/log.h"
+#include "server/worker/balancer/haproxy/proxy_settings.h"
+#include "server/worker/balancer/node_internal.h"
+#include "server/worker/clock.h"
+
+enum {
+    DELAY_S = 300,    /* ELBv2's default. */
+    CUTS_MOST = 1024, /* After one look, in one process: changes of targets wait meanwhile. */
+};
+
+/* ---- listeners that were deleted */
+
+static bool has_listener(const Balancer__Configuration *all, uint64_t seq)
+{
+    for (size_t i = 0; i < all->n_listeners; i++)
+        if (all->listeners[i]->seq == seq)
+            return true;
+    return false;
+}
+
+static uint64_t longest_delay_ms(const Balancer__Configuration *all)
+{
+    uint64_t longest_s = 0;
+
+    for (size_t i = 0; i < all->n_groups; i++) {
+        uint32_t delay_s =
+            SETTING_NUMBER(all->groups[i], "deregistration_delay.timeout_seconds", DELAY_S);
+
+        longest_s = delay_s > longest_s ? delay_s : longest_s;
+    }
+    return longest_s * 1000;
+}
+
+void node_note_deleted(struct node *node, const Balancer__Configuration *next)
+{
+    const Balancer__Configuration *all = node->configuration;
+    struct old_processes *old = &node->old;
+    uint64_t now_ms = clock_steady_ms();
+    size_t kept = 0;
+
+    for (size_t i = 0; i < old->deleted_count; i++)
+        if (now_ms < old->deleted[i].until_ms)
+            old->deleted[kept++] = old->deleted[i];
+    old->deleted_count = kept;
+    for (size_t i = 0; all && i < all->n_listeners; i++) {
+        if (has_listener(next, all->listeners[i]->seq))
+            continue;
+        old->deleted = mem_resize(old->deleted, old->deleted_count + 1, sizeof *old->deleted);
+        old->deleted[old->deleted_count++] =
+            (struct deleted_listener){all->listeners[i]->seq, now_ms + longest_delay_ms(all)};
+    }
+}
+
+static bool cuts_listener(const struct node *node, uint64_t seq)
+{
+    for (size_t i = 0; i < node->old.deleted_count; i++)
+        if (node->old.deleted[i].seq == seq && clock_steady_ms() < node->old.deleted[i].until_ms)
+            return false;
+    return !has_listener(node->configuration, seq);
+}
+
+/* ---- what a look has found */
+
+/* Of a group that no rule names any more nothing is known, and its connections stay. */
+static bool cuts_server(const struct node *node, const struct server_row *row)
+{
+    for (size_t i = 0; i < node->configuration->n_groups; i++)
+        if (node->configuration->groups[i]->seq == row->group)
+            return node_group_cuts(&node->groups[i], node->configuration->groups[i], row);
+    return false;
+}
+
+/* Returns whether there is one. */
+static bool note_servers(struct node *node, const struct seen *seen, pid_t pid)
+{
+    struct old_processes *old = &node->old;
+    size_t before = old->server_count;
+
+    for (size_t i = 0; i < seen->count; i++) {
+        const struct seen_row *row = &seen->rows[i];
+
+        if (row->pid != pid || row->server.sessions == 0 || !cuts_server(node, &row->server))
+            continue;
+        old->servers = mem_resize(old->servers, old->server_count + 1, sizeof *old->servers);
+        old->servers[old->server_count++] = *row;
+    }
+    return old->server_count > before;
+}
+
+/* Of its clients; with a node, only those at listeners whose connections are to be cut. */
+static uint64_t count_connections(const struct seen *seen, pid_t pid, const struct node *node)
+{
+    uint64_t count = 0;
+
+    for (size_t i = 0; i < seen->traffic_count; i++) {
+        const struct traffic_row *row = &seen->traffic[i].traffic;
+
+        if (seen->traffic[i].pid == pid && row->of == TRAFFIC_OF_LISTENER &&
+            row->open_connections > 0 && (!node || cuts_listener(node, row->seq)))
+            count += row->open_connections;
+    }
+    return count;
+}
+
+/* The one with the fewest connections; of equal ones the last in HAProxy's list, the oldest. */
+static void end_one(const struct seen *seen)
+{
+    uint64_t fewest = UINT64_MAX;
+    pid_t pid = 0;
+
+    for (size_t i = 0; i < seen->processes.old_count; i++) {
+        uint64_t count = count_connections(seen, seen->processes.old[i], NULL);
+
+        if (count <= fewest) {
+            fewest = count;
+            pid = seen->processes.old[i];
+        }
+    }
+    if (pid > 0 && kill(pid, SIGTERM) == 0)
+        log_warning("balancer.old_process_ended connections=%" PRIu64, fewest);
+}
+
+void node_see_old(struct node *node, const struct seen *seen)
+{
+    struct old_processes *old = &node->old;
+    size_t count = seen->processes.old_count;
+
+    old->server_count = old->pid_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        pid_t pid = seen->processes.old[i];
+
+        if (note_servers(node, seen, pid) || count_connections(seen, pid, node) > 0)
+            old->pids[old->pid_count++] = pid;
+    }
+    /* One that does not answer may have any number, so it is waited for while there is room. */
+    if (count > OLD_PROCESSES_MOST && (!seen->is_partial || count == OLD_WORKERS_MOST))
+        end_one(seen);
+}
+
+/* ---- cutting */
+
+static bool cuts_session(const struct node *node, pid_t pid, const struct session_row *session)
+{
+    for (size_t i = 0; i < node->old.server_count; i++) {
+        const struct seen_row *row = &node->old.servers[i];
+
+        if (row->pid == pid && row->server.group == session->group &&
+            row->server.slot == session->slot)
+            return true;
+    }
+    return cuts_listener(node, session->listener);
+}
+
+/* The next look shows what is left. */
+static void sessions_cut(void *context, int r, const char *text)
+{
+    struct node *node = context;
+
+    (void)r, (void)text;
+    node->asking = NULL;
+    node_turn(node);
+}
+
+static void sessions_listed(void *context, int r, const char *text)
+{
+    struct node *node = context;
+    pid_t pid = node->old.pids[--node->old.pid_count];
+    scope(buffer_fini) struct buffer lines = {0};
+    struct session_row session;
+    size_t count = 0;
+
+    while (r == 0 && count < CUTS_MOST && session_read(&text, &session))
+        if (cuts_session(node, pid, &session))
+            buffer_append_format(&lines, "%s@!%d shutdown session 0x%" PRIx64, count++ ? "\n" : "",
+                                 pid, session.id);
+    if (count > 0)
+        node->asking = master_ask(node->loop, node->dir, buffer_text(&lines), sessions_cut, node);
+    else
+        sessions_cut(node, r, text);
+}
+
+bool node_cut_old(struct node *node)
+{
+    scope(text_free) char *command = NULL;
+
+    if (node->old.pid_count == 0)
+        return false;
+    command = mem_format("@!%d show sess", node->old.pids[node->old.pid_count - 1]);
+    node->asking = master_ask(node->loop, node->dir, command, sessions_listed, node);
+    return true;
+}
+
+void node_old_fini(struct node *node)
+{
+    free(node->old.servers);
+    free(node->old.deleted);
+}
