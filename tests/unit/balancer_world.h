@@ -303,6 +303,7 @@ static inline void server_close(struct target_server *server)
 struct client {
     uv_tcp_t line;
     uv_connect_t connecting;
+    uv_write_t writing;
     char *request;
     char space[4096];
     struct buffer answer;
@@ -335,7 +336,7 @@ static inline void client_connected(uv_connect_t *connecting, int status)
         client->is_over = true;
         return;
     }
-    uv_try_write((uv_stream_t *)&client->line, &bytes, 1);
+    uv_write(&client->writing, (uv_stream_t *)&client->line, &bytes, 1, NULL);
     uv_read_start((uv_stream_t *)&client->line, client_room, client_heard);
 }
 

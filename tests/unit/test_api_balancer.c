@@ -279,6 +279,9 @@ TEST(policies_and_quotas_are_told)
     json = balancing_ok("DescribeSSLPolicies", "{'LoadBalancerType':'network','PageSize':2}");
     ck_assert_uint_eq(count_at(json, "SslPolicies"), 2);
     json_decref(json);
+    balancing_do("DescribeSSLPolicies", "{'Names':['ELBSecurityPolicy-FS-1-2-Res-2020-10',"
+                                        "'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09',"
+                                        "'ELBSecurityPolicy-TLS13-1-2-Ext0-FIPS-2023-04']}");
     ck_assert_refuses("DescribeSSLPolicies", "SSLPolicyNotFound", "none", "{'Names':['none']}");
     json = balancing_ok("DescribeAccountLimits", "{}");
     ck_assert_text(json, "Limits.0.Name", "application-load-balancers");

@@ -180,8 +180,8 @@ static const struct {
     enum check_result result; /* With the matcher 0-1. */
 } calls[] = {
     {"a message, then the status", GRPC(SERVING "0\r\ngrpc-status: 0\r\n\r\n"), CHECK_GOOD},
-    {"two messages, and other trailers", GRPC(SERVING SERVING "0\r\na: b\r\ngrpc-status: 1\r\n\r\n"),
-     CHECK_GOOD},
+    {"two messages, and other trailers",
+     GRPC(SERVING SERVING "0\r\na: b\r\ngrpc-status: 1\r\n\r\n"), CHECK_GOOD},
     {"the first digit is no status", GRPC(SERVING "0\r\ngrpc-status: 14\r\n\r\n"), CHECK_MISMATCH},
     {"a message that looks like trailers",
      GRPC("17\r\n\r\n0\r\ngrpc-status: 0\r\n\r\n\r\n0\r\ngrpc-status: 5\r\n\r\n"), CHECK_MISMATCH},

@@ -1,8 +1,11 @@
 /*
  * What a node does beyond plain HTTP: certificates, TCP, and connections that last.
  */
+#include <openssl/ssl.h>
 #include <signal.h>
 
+#include "proto/balancing/ssl_policies.h"
+#include "proto/codec/message.h"
 #include "server/base/program.h"
 #include "server/worker/balancer/node_files.h"
 #include "tests/unit/balancer_world.h"
@@ -62,15 +65,18 @@ static char *run(const char *const argv[])
 
 #define RUN(...) run((const char *const[]){__VA_ARGS__, NULL})
 
+#define EC_KEY  "ec", "ec_paramgen_curve:prime256v1"
+#define RSA_KEY "rsa", "rsa_keygen_bits:2048"
+
 static void add_certificate(Balancer__Configuration *to, Balancer__Listener *listener,
-                            const char *arn, const char *name)
+                            const char *arn, const char *name, const char *type, const char *size)
 {
     Balancer__Certificate *certificate = MAKE(Balancer__Certificate, balancer__certificate);
     scope(text_free) char *subject = mem_format("/CN=%s", name);
     scope(text_free) char *names = mem_format("subjectAltName=DNS:%s", name);
-    const char *pem = RUN("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                          "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2", "-subj", subject,
-                          "-addext", names, "-keyout", scratch_path("key.pem"));
+    const char *pem =
+        RUN("openssl", "req", "-x509", "-newkey", type, "-pkeyopt", size, "-nodes", "-days", "2",
+            "-subj", subject, "-addext", names, "-keyout", scratch_path("key.pem"));
     struct buffer both = {0};
 
     ck_assert_ptr_nonnull(strstr(pem, "BEGIN CERTIFICATE"));
@@ -108,8 +114,8 @@ static Balancer__Configuration *with_tls(const char *protocol)
 
     free(listener->protocol);
     listener->protocol = mem_string(protocol);
-    add_certificate(made, listener, "arn:1", "a.example");
-    add_certificate(made, listener, "arn:2", "b.example");
+    add_certificate(made, listener, "arn:1", "a.example", EC_KEY);
+    add_certificate(made, listener, "arn:2", "b.example", EC_KEY);
     return made;
 }
 
@@ -208,6 +214,94 @@ TEST(what_haproxy_refuses_later_is_left_out_alone)
     serve(1, made);
     serve(2, with_damage());
     expect_refusal();
+}
+
+/* ---- security policies */
+
+static bool has_word(const char *words, const char *word)
+{
+    scope(text_free) char *all = mem_format(" %s ", words), *one_word = mem_format(" %s ", word);
+
+    return strstr(all, one_word) != NULL;
+}
+
+static const struct offer {
+    int version;
+    const char *protocol, *cipher;
+} offers[] = {
+    {TLS1_3_VERSION, "TLSv1.3", "TLS_AES_128_GCM_SHA256"},
+    {TLS1_3_VERSION, "TLSv1.3", "TLS_AES_256_GCM_SHA384"},
+    {TLS1_3_VERSION, "TLSv1.3", "TLS_CHACHA20_POLY1305_SHA256"},
+    {TLS1_2_VERSION, "TLSv1.2", "ECDHE-RSA-AES128-GCM-SHA256"},
+    {TLS1_2_VERSION, "TLSv1.2", "ECDHE-RSA-AES256-GCM-SHA384"},
+    {TLS1_2_VERSION, "TLSv1.2", "ECDHE-RSA-AES128-SHA256"},
+    {TLS1_2_VERSION, "TLSv1.2", "ECDHE-RSA-AES256-SHA"},
+    {TLS1_2_VERSION, "TLSv1.2", "ECDHE-RSA-CHACHA20-POLY1305"},
+    {TLS1_2_VERSION, "TLSv1.2", "AES256-GCM-SHA384"},
+    {TLS1_2_VERSION, "TLSv1.2", "AES128-SHA"},
+    {TLS1_1_VERSION, "TLSv1.1", "ECDHE-RSA-AES128-SHA"},
+    {TLS1_VERSION, "TLSv1", "ECDHE-RSA-AES128-SHA"},
+};
+
+/* Whether a client that offers nothing else gets a connection. name: for SNI, or NULL. */
+static bool agrees(unsigned port, const struct offer *offer, const char *name, const char *curves)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    scope(text_free) char *at = mem_format("127.0.0.1:%u", port);
+    BIO *line = BIO_new_connect(at);
+    SSL *ssl = SSL_new(context);
+    bool has_agreed;
+
+    SSL_set_security_level(ssl, 0);
+    SSL_set_min_proto_version(ssl, offer->version);
+    SSL_set_max_proto_version(ssl, offer->version);
+    ck_assert(SSL_set1_groups_list(ssl, curves));
+    ck_assert(offer->version == TLS1_3_VERSION ? SSL_set_ciphersuites(ssl, offer->cipher)
+                                               : SSL_set_cipher_list(ssl, offer->cipher));
+    if (name)
+        SSL_set_tlsext_host_name(ssl, name);
+    SSL_set_bio(ssl, line, line);
+    has_agreed = SSL_connect(ssl) == 1;
+    SSL_free(ssl);
+    SSL_CTX_free(context);
+    return has_agreed;
+}
+
+static void expect_policy(unsigned port, const struct ssl_policy *policy)
+{
+    for (size_t i = 0; i < ROWS(offers); i++) {
+        bool is_listed = has_word(policy->protocols, offers[i].protocol) &&
+                         has_word(policy->ciphers, offers[i].cipher);
+
+        ck_assert_msg(agrees(port, &offers[i], NULL, "P-256:P-384") == is_listed &&
+                          agrees(port, &offers[i], "a.example", "P-256:P-384") == is_listed,
+                      "%s: %s %s", policy->name, offers[i].protocol, offers[i].cipher);
+    }
+    if (policy->curve)
+        ck_assert_msg(!agrees(port, &offers[1], NULL, "P-256"), "%s", policy->name);
+}
+
+/* Each policy has a listener, of HTTPS or TLS in turn. */
+TEST(a_listener_takes_the_versions_and_ciphers_of_its_policy_and_no_others)
+{
+    Balancer__Configuration *made = configuration();
+    Balancer__TargetGroup *group = add_group(made, 1);
+
+    message_set_text(&group->protocol, mem_string("TCP"));
+    for (unsigned i = 0; i < ssl_policy_count; i++) {
+        Balancer__Listener *listener =
+            add_listener(made, i + 1, PORT + i, i % 2 ? forward(group) : fixed("200", ""));
+
+        message_set_text(&listener->protocol, mem_string(i % 2 ? "TLS" : "HTTPS"));
+        listener->ssl_policy = mem_string(ssl_policies[i].name);
+        if (i == 0)
+            add_certificate(made, listener, "arn:1", "a.example", RSA_KEY);
+        else
+            APPEND(listener, certificates, mem_string("arn:1"));
+    }
+    serve(1, made);
+    for (unsigned i = 0; i < ssl_policy_count; i++)
+        expect_policy(PORT + i, &ssl_policies[i]);
 }
 
 /* ---- targets that speak TLS or HTTP/2: the node's own listeners */

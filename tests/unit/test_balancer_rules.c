@@ -125,6 +125,19 @@ static const struct {
     {"path-pattern", NULL, "/*a*b*a", "/xaybya", "", true},
     {"path-pattern", NULL, "/*a*b*a", "/xayba", "", true},
     {"path-pattern", NULL, "/*a*b*a", "/xayb", "", false},
+    {"path-pattern", NULL, "/admin/*", "/public/../admin/a", "", true},
+    {"path-pattern", NULL, "/admin/*", "/../.././admin/a", "", true},
+    {"path-pattern", NULL, "/admin/*", "/%61dmin/a", "", true},
+    {"path-pattern", NULL, "/admin/*", "/x/%2e%2E/admin/a", "", true},
+    {"path-pattern", NULL, "/admin/*", "//admin//a", "", true},
+    {"path-pattern", NULL, "/admin/*", "http://web.example.com/./admin/a", "", true},
+    {"path-pattern", NULL, "/admin/*", "/admin/a?b=/../../..//", "", true},
+    {"path-pattern", NULL, "/admin/*", "/%2561dmin/a", "", false},
+    {"path-pattern", NULL, "/public/*", "/public/../internal", "", false},
+    {"path-pattern", NULL, "/public/*", "/public/..", "", false},
+    {"path-pattern", NULL, "/public/*", "/public/..a/100%", "", true},
+    {"path-pattern", NULL, "*//*", "/a/.//b", "", true},
+    {"path-pattern", NULL, "*//*", "/a/b", "", false},
     {"host-header", NULL, "web.example.com", "/", "", true},
     {"host-header", NULL, "WEB.example.com", "/", "", true},
     {"host-header", NULL, "*.example.com", "/", "", true},
@@ -488,6 +501,61 @@ TEST(a_target_is_told_who_asks)
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-amzn-trace-id: Root=1-"));
     ask_with(PORT, request_for("GET", "/", "X-Forwarded-For: 10.1.2.3\r\n"));
     ck_assert_ptr_nonnull(strcasestr(one.last, "\r\nx-forwarded-for: 10.1.2.3, 127.0.0.1\r\n"));
+}
+
+/* A target behind a listener that has a path rule. Gives. */
+static Balancer__Configuration *with_target(void)
+{
+    Balancer__Configuration *made = configuration();
+    Balancer__TargetGroup *group = add_group(made, 1);
+
+    add_target(group, 1, ONE);
+    add_rule(add_listener(made, 3, PORT, forward(group)), parse("path-pattern", NULL, "/admin/*"),
+             fixed("403", "no"));
+    return made;
+}
+
+TEST(a_target_gets_the_path_as_it_was_sent_unless_that_is_ambiguous)
+{
+    serve(1, with_target());
+    until_answers(PORT, ONE);
+    ask(PORT, "/a/../%62%2F?%63=//&");
+    ck_assert_ptr_nonnull(strstr(one.last, "GET /a/../%62%2F?%63=//& HTTP/1.1\r\n"));
+    ck_assert_ptr_nonnull(strstr(ask(PORT, "/x//../admin/a"), "HTTP/1.1 400"));
+    ck_assert_ptr_nonnull(strstr(ask(PORT, "/admin//%2e."), "HTTP/1.1 400"));
+}
+
+/* Gives. */
+static char *headers_of(int count, int line_len)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    for (int i = 0; i < count; i++)
+        buffer_append_format(&text, "x-%04d: %0*d\r\n", i, line_len - 10, 0);
+    return mem_string(buffer_text(&text));
+}
+
+static const struct {
+    int count, line_len;
+} heads[] = {{4, 16000}, {500, 128}};
+
+/* 16 K for a request's line, 64 K for its headers, and 32 K for those of an answer. */
+TEST(headers_may_be_as_large_as_with_an_alb)
+{
+    scope(text_free) char *path = mem_format("/./%016000d", 0);
+
+    serve(1, with_target());
+    until_answers(PORT, ONE);
+    for (size_t i = 0; i < ROWS(heads); i++) {
+        scope(text_free) char *asked = headers_of(heads[i].count, heads[i].line_len);
+        scope(text_free) char *answered = headers_of(heads[i].count / 2, heads[i].line_len);
+        const char *answer;
+
+        one.headers = answered;
+        answer = ask_with(PORT, request_for("GET", path, asked));
+        one.headers = NULL;
+        ck_assert_msg(strncmp(answer, "HTTP/1.1 200", 12) == 0, "%.100s", answer);
+    }
 }
 
 /* ---- attributes */

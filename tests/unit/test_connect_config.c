@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/network/connect/connect_config.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "server/worker/network/connect/connect_usage.h"
@@ -90,6 +91,7 @@ TEST(an_endpoint_has_its_protocol_and_timeouts, .rows = ROWS(sections))
                          &text);
     assert_has(&text, "listen web:a0\n    bind fd@4\n    bind fd@5\n");
     assert_has(&text, sections[_i].piece);
+    assert_has(&text, PROXY_HEADER_LIMITS);
     ck_assert_ptr_null(strstr(buffer_text(&text), "retry-on")); /* No request is sent twice. */
 }
 

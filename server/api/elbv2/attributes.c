@@ -7,10 +7,10 @@
 #include "server/api/elbv2/names.h"
 
 enum form {
-    AS_IT_IS, /* No value but the default one. */
-    SWITCH,   /* "true" or "false". */
+    AS_IT_IS,    /* No value but the default one. */
+    SWITCH,      /* "true" or "false". */
     SWITCH_AT_3, /* The same from level 3 on, and AS_IT_IS before. */
-    NUMBER,   /* From low to high. */
+    NUMBER,      /* From low to high. */
     NUMBER_OR_DEFAULT,
     CHOICE, /* One of `choices`, which are separated by spaces. */
     TEXT,   /* Printable, of at most `high` bytes. */
@@ -221,7 +221,8 @@ static bool is_printable(const char *value, size_t most)
     return strlen(value) <= most;
 }
 
-enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value, uint32_t level)
+enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value,
+                                       uint32_t level)
 {
     const struct row *row = row_of(of, key ? key : "");
     bool is_fine = false;

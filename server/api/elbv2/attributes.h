@@ -34,7 +34,8 @@ enum attribute_outcome {
     ATTRIBUTE_IS_UNSUPPORTED, /* AWS knows the value, and Cais does not. */
 };
 /* level: the cluster's. */
-enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value, uint32_t level);
+enum attribute_outcome attribute_check(enum attribute_of of, const char *key, const char *value,
+                                       uint32_t level);
 
 /* The attribute's value among those that were changed, or else its default. Borrowed; NULL: there
  * is no such attribute. */

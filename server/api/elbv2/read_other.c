@@ -1,10 +1,10 @@
 /* Answers about everything: tags, security policies and quotas. */
 #include <string.h>
 
+#include "proto/balancing/ssl_policies.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
-#include "server/api/elbv2/listener/ssl_policies.h"
 #include "server/api/elbv2/paging.h"
 #include "server/api/elbv2/quotas.h"
 

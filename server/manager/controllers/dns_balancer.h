@@ -1,7 +1,7 @@
 /*
  * Names of load balancers in DNS: each is answered like a Cloud Map service whose instances are the
- * nodes that serve it. Where cross-zone load balancing is off, the nodes of a zone without a healthy
- * target are left out, as long as others remain.
+ * nodes that serve it. Where cross-zone load balancing is off, the nodes of a zone without a
+ * healthy target are left out, as long as others remain.
  *
  * Nodes are looked for among all workers and targets, so what was found is remembered for a moment.
  */

@@ -31,9 +31,10 @@ struct node_group_config {
 void node_group_use(struct node_group *group, const struct node_group_config *config,
                     const Balancer__TargetGroup *wanted);
 
-/* Decide which targets get requests, and at which the sessions are cut. Call when targets, or the health of one, may have changed. If
- * no target is healthy here, those get them that are so at other nodes and were not checked here
- * yet, or else the unhealthy ones. Among equals, targets of other zones come last. */
+/* Decide which targets get requests, and at which the sessions are cut. Call when targets, or the
+ * health of one, may have changed. If no target is healthy here, those get them that are so at
+ * other nodes and were not checked here yet, or else the unhealthy ones. Among equals, targets of
+ * other zones come last. */
 void node_group_decide(struct node_group *group, const Balancer__TargetGroup *wanted);
 
 /* Whether the sessions at this server of a process that was replaced are to be cut. */

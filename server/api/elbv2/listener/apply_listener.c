@@ -1,9 +1,9 @@
 /* Applies changes of listeners. */
 #include <string.h>
 
+#include "proto/balancing/ssl_policies.h"
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
-#include "server/api/elbv2/listener/ssl_policies.h"
 
 /* ---- settings */
 

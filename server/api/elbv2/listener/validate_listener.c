@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "proto/arn/arn.h"
+#include "proto/balancing/ssl_policies.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/listener/actions.h"
 #include "server/api/elbv2/listener/conditions.h"
-#include "server/api/elbv2/listener/ssl_policies.h"
 
 enum { PRIORITY_MOST = 50000, ARN_CHARS = 2048 };
 

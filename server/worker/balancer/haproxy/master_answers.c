@@ -248,8 +248,9 @@ bool session_read(const char **text, struct session_row *out)
 
         snprintf(line, sizeof line, "%.*s", (int)strcspn(*text, "\n"), *text);
         *text = next_line(*text);
-        count = sscanf(line, "%" SCNx64 ": proto=%*s src=%*s fe=l%" SCNu64 " be=g%" SCNu64 " srv=s%zu",
-                       &row.id, &row.listener, &row.group, &row.slot);
+        count =
+            sscanf(line, "%" SCNx64 ": proto=%*s src=%*s fe=l%" SCNu64 " be=g%" SCNu64 " srv=s%zu",
+                   &row.id, &row.listener, &row.group, &row.slot);
         if (count < 2)
             continue;
         if (count < 4)

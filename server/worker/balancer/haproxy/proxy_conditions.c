@@ -37,6 +37,53 @@ static void append_values(struct buffer *out, const char *fetch, struct values v
         append_pattern(out, "(?s)\\A", values.items[i], in, "\\z");
 }
 
+/* ---- paths */
+
+/* Slashes in a row count as one, but for a condition that asks for such. */
+static void append_path(struct buffer *out, struct values values)
+{
+    bool has_slashes = false;
+
+    for (size_t i = 0; i < values.count; i++)
+        has_slashes |= strstr(values.items[i], "//") != NULL;
+    append_values(out, has_slashes ? "var(txn.path)" : "var(txn.merged)", values, WILD_WHOLE);
+}
+
+static bool has_path_condition(const Balancer__Listener *listener)
+{
+    for (size_t i = 0; i < listener->n_rules; i++) {
+        for (size_t j = 0; j < listener->rules[i]->n_conditions; j++) {
+            const char *field = listener->rules[i]->conditions[j]->field;
+
+            if (field && strcmp(field, "path-pattern") == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* HAProxy normalizes only the request itself, so what was sent is put back afterwards. Servers
+ * differ in where /a//../b leads: no rule could be right for all of them. The decoding has no
+ * condition, since with one HAProxy 2.6 and 3.0 merge slashes instead. */
+void conditions_append_paths(struct buffer *out, const Balancer__Listener *listener)
+{
+    if (!has_path_condition(listener))
+        return;
+    buffer_append_text(
+        out, "    http-request set-var(txn.sent) pathq if { pathq -m sub -- % /. // }\n"
+             "    acl unusual var(txn.sent) -m found\n"
+             "    http-request normalize-uri percent-decode-unreserved\n"
+             "    http-request set-var(txn.unclear) bool(1) if unusual { path -m sub // } "
+             "{ path -m reg /[.][.](/|\\\\z) }\n"
+             "    http-request normalize-uri path-strip-dot if unusual\n"
+             "    http-request normalize-uri path-strip-dotdot full if unusual\n"
+             "    http-request set-var(txn.path) path\n"
+             "    http-request normalize-uri path-merge-slashes if unusual\n"
+             "    http-request set-var(txn.merged) path\n"
+             "    http-request set-pathq %[var(txn.sent)] if unusual\n"
+             "    http-request deny deny_status 400 if { var(txn.unclear) -m found }\n");
+}
+
 /* ---- headers */
 
 static bool is_token(const char *text)
@@ -126,7 +173,7 @@ static void append_condition(struct buffer *out, const Elbv2__RuleCondition *con
         append_values(out, "req.fhdr(host) -i", VALUES(condition->host_header_config, old),
                       WILD_HOST);
     else if (strcmp(field, "path-pattern") == 0)
-        append_values(out, "path", VALUES(condition->path_pattern_config, old), WILD_WHOLE);
+        append_path(out, VALUES(condition->path_pattern_config, old));
     else if (strcmp(field, "http-request-method") == 0)
         append_values(out, "method", VALUES(condition->http_request_method_config, old),
                       WILD_WHOLE);

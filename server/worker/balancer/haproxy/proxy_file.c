@@ -33,9 +33,9 @@ char *certificate_file(const char *arn)
 
 void proxy_append_keepalive(struct buffer *out, const char *side, uint32_t idle_s)
 {
-    buffer_append_format(out,
-                         "    option %1$stcpka\n    %1$stcpka-idle %2$us\n    %1$stcpka-intvl %3$us\n",
-                         side, (idle_s + 1) / 2, (idle_s + 9) / 10);
+    buffer_append_format(
+        out, "    option %1$stcpka\n    %1$stcpka-idle %2$us\n    %1$stcpka-intvl %3$us\n", side,
+        (idle_s + 1) / 2, (idle_s + 9) / 10);
 }
 
 static void append_global(struct buffer *out, const struct proxy_file *file)
@@ -44,7 +44,8 @@ static void append_global(struct buffer *out, const struct proxy_file *file)
                          "global\n    close-spread-time %ds\n"
                          "    fd-hard-limit %d\n"
                          "    stats socket unix@" WORKER_SOCKET " mode 600 level admin\n"
-                         "    tune.ssl.default-dh-param 2048\n",
+                         "    tune.ssl.default-dh-param 2048\n" PROXY_HEADER_LIMITS
+                         "    expose-experimental-directives\n", /* For normalize-uri. */
                          PROXY_CLOSE_S, DESCRIPTORS);
     if (file->user)
         buffer_append_format(out, "    user %s\n    group %s\n", file->user, file->user);

@@ -23,9 +23,14 @@
  * all at once, it would meet some of their requests. */
 enum { PROXY_CLOSE_S = 5 };
 
-#define PROBE_SOCKET   "probe.sock"
-#define PROBE_ANSWERED "X-Cais-Answered" /* The target has, and not HAProxy in its place. */
-#define PROBE_WITH_PROXY "-proxy" /* Ends the name of a way that sends the PROXY header. */
+/* Global lines. A request's line and headers may have 80 KiB, as with ALB (16 and 64), and what
+ * rules add to them 16; each header costs HAProxy 4 bytes more. */
+#define PROXY_HEADER_LIMITS                                                                        \
+    "    tune.bufsize 102400\n    tune.maxrewrite 16384\n    tune.http.maxhdr 1024\n"
+
+#define PROBE_SOCKET     "probe.sock"
+#define PROBE_ANSWERED   "X-Cais-Answered" /* The target has, and not HAProxy in its place. */
+#define PROBE_WITH_PROXY "-proxy"          /* Ends the name of a way that sends the PROXY header. */
 
 /* A request from a loopback address that has this header gets it back with HAProxy's count of
  * retries, behind a + if they led to another target. */

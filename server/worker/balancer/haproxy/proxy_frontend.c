@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/balancing/ssl_policies.h"
 #include "proto/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_conditions.h"
@@ -19,16 +20,39 @@ static uint32_t tcp_idle_s(const Balancer__Listener *listener)
 
 /* ---- TLS */
 
-/* ELBv2's names of policies tell the oldest version that they allow. */
-static const char *oldest_tls(const char *policy)
+/* For a policy that only a newer manager knows. */
+#define OTHER_POLICY "ELBSecurityPolicy-TLS13-1-2-Res-2021-06"
+
+/* HAProxy has one option for the ciphers of TLS 1.3, and one for the older ones. */
+static void append_ciphers(struct buffer *out, const char *ciphers, bool are_of_1_3)
 {
-    if (strstr(policy, "TLS13-1-3"))
-        return "TLSv1.3";
-    if (strstr(policy, "-1-1-"))
-        return "TLSv1.1";
-    if (strstr(policy, "-1-0-") || strstr(policy, "2016-08") || strstr(policy, "2015-05"))
-        return "TLSv1.0";
-    return "TLSv1.2";
+    const char *before = are_of_1_3 ? " ciphersuites " : " ciphers ";
+
+    for (size_t len; *ciphers; ciphers += len + (ciphers[len] == ' ')) {
+        len = strcspn(ciphers, " ");
+        if ((strncmp(ciphers, "TLS_", strlen("TLS_")) == 0) != are_of_1_3)
+            continue;
+        buffer_append_format(out, "%s%.*s", before, (int)len, ciphers);
+        before = ":";
+    }
+}
+
+static void append_policy(struct buffer *out, const char *name)
+{
+    const struct ssl_policy *named = ssl_policy_named(name);
+    const struct ssl_policy *policy = named ? named : ssl_policy_named(OTHER_POLICY);
+    const char *space = strrchr(policy->protocols, ' ');
+    const char *oldest = space ? space + 1 : policy->protocols;
+
+    buffer_append_format(out, " ssl-min-ver %s ssl-max-ver %.*s",
+                         strcmp(oldest, "TLSv1") == 0 ? "TLSv1.0" : oldest,
+                         (int)strcspn(policy->protocols, " "), policy->protocols);
+    if (policy->curve)
+        buffer_append_format(out, " curves %s", policy->curve);
+    append_ciphers(out, policy->ciphers, true);
+    append_ciphers(out, policy->ciphers, false);
+    if (strstr(policy->protocols, "TLSv1.1")) /* At no other level has OpenSSL 3 TLS before 1.2. */
+        buffer_append_text(out, ":@SECLEVEL=0");
 }
 
 static const char *alpn_of(const Balancer__Listener *listener)
@@ -61,8 +85,8 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener)
     if (protocol_is_opaque(listener->protocol))
         buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
     if (strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0) {
-        buffer_append_format(out, " ssl crt-list certificates/l%" PRIu64 ".list ssl-min-ver %s",
-                             listener->seq, oldest_tls(listener->ssl_policy));
+        buffer_append_format(out, " ssl crt-list certificates/l%" PRIu64 ".list", listener->seq);
+        append_policy(out, listener->ssl_policy);
         if (alpn)
             buffer_append_format(out, " alpn %s", alpn);
     }
@@ -149,6 +173,7 @@ static void append_response_headers(struct buffer *out, const Balancer__Listener
 /* The first rule that matches says what is done. */
 static void append_rules(struct buffer *out, const Balancer__Listener *listener)
 {
+    conditions_append_paths(out, listener);
     for (size_t n = 1; n <= listener->n_rules; n++) {
         const Balancer__Rule *rule = listener->rules[n - 1];
 

@@ -58,7 +58,8 @@ void probe_request(struct buffer *out, const struct probe_config *config)
         append_http(out, config);
 }
 
-/* The length of the header lines at `at`, with the empty line behind them; 0: they are not whole. */
+/* The length of the header lines at `at`, with the empty line behind them; 0: they are not whole.
+ */
 static size_t lines_len(const char *at)
 {
     const char *end = strstr(at, "\r\n\r\n");
@@ -76,7 +77,8 @@ static bool find_grpc_in(const char *lines, uint32_t *out)
     return at != NULL;
 }
 
-/* The last chunk of a body, which is empty and has the trailers behind it; NULL: it has not come. */
+/* The last chunk of a body, which is empty and has the trailers behind it; NULL: it has not come.
+ */
 static const char *last_chunk(const char *at, const char *end)
 {
     for (;;) {

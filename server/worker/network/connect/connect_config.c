@@ -6,6 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/task/service_connect.h"
+#include "server/worker/balancer/haproxy/proxy_file.h"
 
 #define NET      "127.0.255."
 #define NET_BITS 0x7f00ff00u
@@ -116,7 +117,7 @@ static void write_common(const struct connect_config *config, struct buffer *out
                          "global\n"
                          "    nbthread 1\n"
                          "    fd-hard-limit %1$d\n"
-                         "    stats socket fd@%2$d level user\n"
+                         "    stats socket fd@%2$d level user\n" PROXY_HEADER_LIMITS
                          "\nresolvers cais\n"
                          "    nameserver gateway %3$s:53\n"
                          "    accepted_payload_size 4096\n"

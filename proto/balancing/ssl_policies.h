@@ -1,6 +1,7 @@
 /*
  * The security policies of HTTPS and TLS listeners, as AWS defines them: versions of TLS and
- * ciphers. Those with ciphers that resist quantum computers have none of their own here.
+ * ciphers. The API describes them, and nodes enforce them. A post-quantum policy has the ciphers of
+ * the one that it extends: key exchange is left to the node's OpenSSL.
  */
 #pragma once
 
@@ -10,8 +11,9 @@
 
 struct ssl_policy {
     const char *name;
-    const char *protocols; /* "TLSv1.3 TLSv1.2" */
+    const char *protocols; /* The newest first: "TLSv1.3 TLSv1.2". */
     const char *ciphers;   /* OpenSSL's names, separated by spaces, the preferred first. */
+    const char *curve;     /* The only one for key exchange; NULL: any. */
 };
 
 extern const struct ssl_policy ssl_policies[];
