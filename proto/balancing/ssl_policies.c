@@ -36,7 +36,7 @@
     AES_256 " " AES_128 " " GCM_256 " " CBC_256 " " OLD_256 " " GCM_128 " " CBC_128 " " OLD_128
 #define INTEROP_4                                                                                  \
     INTEROP_3                                                                                      \
-        " AES256-GCM-SHA384 AES256-SHA256 AES256-SHA AES128-GCM-SHA256 AES128-SHA256 AES128-SHA"
+    " AES256-GCM-SHA384 AES256-SHA256 AES256-SHA AES128-GCM-SHA256 AES128-SHA256 AES128-SHA"
 
 /* Versions, with TLS 1.3 and without it. */
 #define FROM_1_3 "TLSv1.3"

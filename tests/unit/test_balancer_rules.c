@@ -416,16 +416,17 @@ static unsigned who_answers_with(const char *headers)
 
 TEST(a_client_stays_with_its_group)
 {
-    scope(text_free) char *cookie = NULL;
+    scope(text_free) char *cookie = NULL, *twin = NULL;
 
     serve(1, weighted(1, 0, true));
     until_answers(PORT, ONE);
     cookie = cookie_of(ask(PORT, "/"), "AWSALBTG");
-    ck_assert_ptr_nonnull(cookie);
+    twin = cookie_of(ask(PORT, "/"), "AWSALBTGCORS");
+    ck_assert(cookie && twin);
     serve(2, weighted(1, 999, true));
     until_answers(PORT, TWO);
     for (int i = 0; i < 20; i++)
-        ck_assert_uint_eq(who_answers_with(cookie), ONE);
+        ck_assert_uint_eq(who_answers_with(i % 2 ? cookie : twin), ONE);
     serve(3, weighted(0, 999, true));
     ck_assert_uint_eq(who_answers_with(cookie), TWO);
 }
@@ -482,6 +483,42 @@ TEST(an_application_s_cookie_keeps_a_client_at_its_target)
         others += who_answers_with(cookie) != first;
     }
     ck_assert_uint_eq(others, 10);
+}
+
+static const struct {
+    const char *type, *key, *cookie, *attributes;
+} cookies[] = {
+    {"lb_cookie", "stickiness.lb_cookie.duration_seconds", "AWSALB", "; Max-Age=7000\r\n"},
+    {"lb_cookie", "stickiness.lb_cookie.duration_seconds", "AWSALBCORS",
+     "; Max-Age=7000; SameSite=None; Secure\r\n"},
+    {"app_cookie", "stickiness.app_cookie.duration_seconds", "AWSALBAPP-0", "; Max-Age=7000\r\n"},
+};
+
+/* The date in a cookie changes every four seconds, and says from when the node counts. */
+TEST(each_answer_renews_stickiness, .rows = ROWS(cookies))
+{
+    Balancer__Configuration *made = sticky(cookies[_i].type);
+    scope(text_free) char *first = NULL, *last = NULL;
+    unsigned who = 0;
+
+    APPEND(made->groups[0], attributes, attribute(cookies[_i].key, "7000"));
+    serve(1, made);
+    loop_until(count_healthy(node) == 2);
+    first = cookie_of(ask(PORT, "/"), cookies[_i].cookie);
+    ck_assert_ptr_nonnull(first);
+    for (int i = 0; i < 4 || strcmp(first, last) == 0; i++) {
+        scope(text_free) char *headers = mem_format("%sCookie: session=1\r\n", first);
+        const char *answer = ask_with(PORT, request_for("GET", "/", headers));
+        unsigned now = (unsigned)strtoul(strstr(answer, "\r\n\r\n"), NULL, 10);
+
+        ck_assert_int_lt(i, HANG_S * 10);
+        ck_assert(now != 0 && (who == 0 || now == who));
+        who = now;
+        free(last);
+        last = cookie_of(answer, cookies[_i].cookie);
+        ck_assert_msg(last && strstr(answer, cookies[_i].attributes), "%s", answer);
+        usleep(100000);
+    }
 }
 
 /* ---- headers */

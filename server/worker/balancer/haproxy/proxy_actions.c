@@ -230,14 +230,16 @@ static void append_group_cookie(struct buffer *out, const struct actions *action
 {
     const Elbv2__TargetGroupStickinessConfig *sticky = stickiness_of(actions);
 
-    if (!sticky)
-        return;
-    buffer_append_format(out,
-                         "    http-after-response add-header Set-Cookie " GROUP_COOKIE
-                         "=%%[be_name];\\ Max-Age=%d;\\ Path=/",
-                         sticky->has_duration_seconds ? sticky->duration_seconds : STICKY_S);
-    append_if(out, actions);
-    buffer_append_text(out, "\n");
+    for (int is_twin = 0; sticky && is_twin < 2; is_twin++) {
+        buffer_append_format(out,
+                             "    http-after-response add-header Set-Cookie " GROUP_COOKIE
+                             "%s=%%[be_name];\\ Max-Age=%d;\\ Path=/%s",
+                             is_twin ? CORS : "",
+                             sticky->has_duration_seconds ? sticky->duration_seconds : STICKY_S,
+                             is_twin ? CORS_ATTRIBUTES : "");
+        append_if(out, actions);
+        buffer_append_text(out, "\n");
+    }
 }
 
 void actions_append_answer(struct buffer *out, const struct actions *actions)
@@ -266,14 +268,14 @@ static void append_choice(struct buffer *out, const struct actions *actions, uin
 
 /* A client that has a group's cookie stays there while the group gets anything at all. */
 static void append_sticky_choices(struct buffer *out, const struct actions *actions,
-                                  const struct share *shares, size_t count)
+                                  const struct share *shares, size_t count, const char *cookie)
 {
     for (size_t i = 0; i < count; i++) {
         scope(text_free) char *key = weight_key(actions, i);
         scope(text_free) char *condition =
-            mem_format(" { req.cook(" GROUP_COOKIE ") -m str g%" PRIu64 " } { str(%s" OWN
+            mem_format(" { req.cook(%s) -m str g%" PRIu64 " } { str(%s" OWN
                        "),map_str_int(" WEIGHTS_FILE ",0) gt 0 }",
-                       shares[i].group->seq, key);
+                       cookie, shares[i].group->seq, key);
 
         append_choice(out, actions, shares[i].group->seq, condition);
     }
@@ -288,8 +290,10 @@ void actions_append_forward(struct buffer *out, const struct actions *actions)
         append_choice(out, actions, shares[0].group->seq, " TRUE");
         return;
     }
-    if (stickiness_of(actions))
-        append_sticky_choices(out, actions, shares, count);
+    if (stickiness_of(actions)) {
+        append_sticky_choices(out, actions, shares, count, GROUP_COOKIE);
+        append_sticky_choices(out, actions, shares, count, GROUP_COOKIE CORS);
+    }
     for (size_t i = 0; i < count; i++) {
         scope(text_free) char *key = weight_key(actions, i);
         scope(text_free) char *condition =

@@ -13,6 +13,11 @@
 
 #define WEIGHTS_FILE "weights.map"
 
+/* A stickiness cookie has a twin for requests from other sites: the end of its name, and of its
+ * Set-Cookie. */
+#define CORS            "CORS"
+#define CORS_ATTRIBUTES ";\\ SameSite=None;\\ Secure"
+
 struct actions {
     const Balancer__Configuration *configuration;
     const Balancer__Listener *listener;

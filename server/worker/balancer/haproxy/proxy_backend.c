@@ -1,12 +1,14 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/haproxy/proxy_words.h"
 #include "server/worker/balancer/source.h"
 
+#define OWN_COOKIE "AWSALB"
 #define APP_COOKIE "AWSALBAPP-0"
 
 enum {
@@ -73,8 +75,45 @@ static const char *algorithm_of(const Balancer__TargetGroup *group)
     return strcmp(type, "weighted_random") == 0 ? "random(1)" : "roundrobin";
 }
 
+/* HAProxy sets its cookie only when the date in it, which counts in steps of four seconds, is past.
+ * The other answers repeat the request's, so that each renews its Max-Age. */
+static void append_renewal(struct buffer *out, const char *name, uint32_t life_s)
+{
+    buffer_append_format(
+        out,
+        "    http-request set-var(txn.cookie) req.cook(%1$s)\n"
+        "    http-after-response set-var(txn.cookie) res.cook(%1$s)\n"
+        "    acl sticks var(" ANSWERED ") -m found\n"
+        "    http-after-response add-header Set-Cookie %1$s=%%[var(txn.cookie)];\\ path=/;\\ "
+        "Max-Age=%2$u if sticks !{ res.cook(%1$s) -m found }\n",
+        name, life_s);
+}
+
+/* Browsers send only the second cookie with requests from other sites. */
+static void append_own_cookie(struct buffer *out, uint32_t life_s)
+{
+    buffer_append_text(out, "    http-request add-header Cookie " OWN_COOKIE
+                            "=%[req.cook(" OWN_COOKIE CORS ")] if { req.cook(" OWN_COOKIE CORS
+                            ") -m found } !{ req.cook(" OWN_COOKIE ") -m found }\n");
+    append_renewal(out, OWN_COOKIE, life_s);
+    buffer_append_format(out,
+                         "    http-after-response add-header Set-Cookie " OWN_COOKIE CORS
+                         "=%%[var(txn.cookie)];\\ path=/;\\ Max-Age=%u" CORS_ATTRIBUTES
+                         " if sticks\n",
+                         life_s);
+}
+
 /* Ours counts only while the client has the application's, too: without that it is emptied, and set
  * anew for the target that the request goes to. */
+static void append_app_cookie(struct buffer *out, const char *name, uint32_t life_s)
+{
+    buffer_append_text(out, "    http-request replace-header Cookie ^(.*)" APP_COOKIE
+                            "=[^;]*(.*)$ \\1" APP_COOKIE "=\\2 if !{ req.cook(");
+    word_append_argument(out, name);
+    buffer_append_text(out, ") -m found }\n");
+    append_renewal(out, APP_COOKIE, life_s);
+}
+
 static void append_cookie(struct buffer *out, const struct proxy_file *file,
                           const Balancer__TargetGroup *group)
 {
@@ -85,17 +124,15 @@ static void append_cookie(struct buffer *out, const struct proxy_file *file,
                                      DAY_S);
 
     buffer_append_format(out,
-                         "    cookie %s insert indirect dynamic maxlife %us attr Max-Age=%u\n"
+                         "    cookie %s insert indirect dynamic maxidle %us attr Max-Age=%u\n"
                          "    dynamic-cookie-key ",
-                         is_own ? "AWSALB" : APP_COOKIE, life_s, life_s);
+                         is_own ? OWN_COOKIE : APP_COOKIE, life_s, life_s);
     word_append(out, *file->configuration->cookie_key ? file->configuration->cookie_key : "cais");
     buffer_append_text(out, "\n");
     if (is_own)
-        return;
-    buffer_append_text(out, "    http-request replace-header Cookie ^(.*)" APP_COOKIE
-                            "=[^;]*(.*)$ \\1" APP_COOKIE "=\\2 if !{ req.cook(");
-    word_append_argument(out, SETTING(group, "stickiness.app_cookie.cookie_name"));
-    buffer_append_text(out, ") -m found }\n");
+        append_own_cookie(out, life_s);
+    else
+        append_app_cookie(out, SETTING(group, "stickiness.app_cookie.cookie_name"), life_s);
 }
 
 static void append_choice(struct buffer *out, const struct proxy_file *file,
