@@ -11,6 +11,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "server/base/descriptors.h"
 #include "server/base/log.h"
 #include "server/disk/encryption.h"
 #include "server/disk/key_change.h"
@@ -298,6 +299,7 @@ int manager_main(int argc, char **argv)
     log_setup(manager->options.name ? manager->options.name : "manager", LOG_INFO);
     crash_handler_prepare(manager->options.dir);
     signal(SIGPIPE, SIG_IGN);
+    descriptors_raise(); /* Each worker, client and long poll takes one. */
     curtain_init(&manager->curtain);
     init_loop(manager);
     status = live(manager);

@@ -105,6 +105,13 @@ def test_a_new_worker_is_strict_and_an_existing_one_keeps_its_settings(site):
     file.write_text(strict)
 
 
+def test_a_manager_raises_its_limit_of_open_files(site):
+    c = site.machines["c"]
+    shell(c, "cais setup stop manager; ulimit -Sn 1024; cais setup manager")
+    soft, hard = shell(c, "grep 'open files' /proc/$(head -1 /run/cais-manager.pid)/limits").stdout.split()[3:5]
+    assert soft == hard
+
+
 def test_the_same_again_changes_nothing(site):
     b = site.machines["b"]
     before = traces(b), shell(b, "cat /etc/cais/*; cais token list").stdout
