@@ -15,6 +15,7 @@
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
+#include "proto/task/listen_variables.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/task/task_tags.h"
 
@@ -215,6 +216,8 @@ void check_tags(struct check *check, size_t count, Ecs__Tag *const *tags)
             if (strcmp(tags[i]->key, tags[other]->key) == 0)
                 check_parameter(check, "Duplicate tag keys found: " QUOTED, tags[i]->key);
     }
+    if (!listen_variables_is_valid(listen_variables_tag(count, tags)))
+        check_parameter(check, "The tag " LISTEN_VARIABLES_TAG " is on or off.");
 }
 
 void check_client_token(struct check *check, const char *token, size_t most)

@@ -4,7 +4,7 @@
 
 enum { USUAL = 1024 };
 
-static void set_limit(rlim_t most)
+void descriptors_set(uint64_t most)
 {
     struct rlimit limit;
 
@@ -16,10 +16,10 @@ static void set_limit(rlim_t most)
 
 void descriptors_raise(void)
 {
-    set_limit(RLIM_INFINITY);
+    descriptors_set(RLIM_INFINITY);
 }
 
 void descriptors_lower(void)
 {
-    set_limit(USUAL);
+    descriptors_set(USUAL);
 }

@@ -3,6 +3,11 @@
  */
 #pragma once
 
+#include <stdint.h>
+
+/* Set it, as far as the hard limit allows. */
+void descriptors_set(uint64_t most);
+
 /* Raise it to the hard limit. Child processes inherit it. */
 void descriptors_raise(void);
 

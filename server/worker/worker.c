@@ -7,6 +7,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/task/provider.h"
 #include "proto/task/quantity.h"
 #include "server/base/log.h"
 #include "server/disk/encryption.h"
@@ -198,6 +199,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
         .dir = config->dir,
         .address = config->address,
         .zone = config->zone,
+        .fargate = config->capacity_provider && provider_is_fargate(config->capacity_provider),
         .metadata = urls->metadata,
         .credentials = urls->credentials,
         .api = urls->api,

@@ -1,11 +1,15 @@
 """Real containers: what they may not do, how they end, and that nothing of them is left, whoever was killed."""
+import io
 import json
 import os
 import pathlib
 import random
+import resource
 import shutil
 import signal
+import struct
 import subprocess
+import tarfile
 
 import pytest
 
@@ -114,7 +118,7 @@ def test_containers_have_what_their_definition_says(lab, tmp_path):
     assert lab.output(task.id, "other.stdout") == "more\n", task.raw
     assert lab.output(task.id).split("\n") == [
         "1000", "of the image", "the machine's", "kept", "/dev/fuse", "99", "77", "quay", "1", "2304",
-        "CapEff:\t0000000000000000", "NoNewPrivs:\t1", "Seccomp:\t2", ""]
+        "CapEff:\t0000000000000000", "NoNewPrivs:\t0", "Seccomp:\t2", ""]
 
 
 def test_the_layers_of_an_image_are_one_to_a_container(tasks, lab, tmp_path):
@@ -166,6 +170,42 @@ def test_variables_are_as_docker_has_them(tasks, lab, tmp_path):
                      environment=[{"name": "MINE", "value": "definition"}], portMappings=[{"containerPort": 9102}, {"containerPort": 3000}])
     task = tasks.wait(arns, "STOPPED")[0]
     assert lab.output(task.id).split()[1:] == ["3000", "9102", "definition", os.uname().nodename, "/srv", "xterm"], task.raw
+
+
+def test_a_cluster_switches_host_and_port_off(tasks, lab):
+    cluster = tasks.ecs.describe_clusters()["clusters"][0]["clusterArn"]
+    with pytest.raises(tasks.ecs.exceptions.InvalidParameterException, match="on or off"):
+        tasks.ecs.tag_resource(resourceArn=cluster, tags=[{"key": "cais:listen-variables", "value": "no"}])
+    tasks.ecs.tag_resource(resourceArn=cluster, tags=[{"key": "cais:listen-variables", "value": "off"}])
+    try:
+        task = tasks.wait(tasks.run("echo $HOST $PORT $AWS_EXECUTION_ENV; wget -qO- $ECS_CONTAINER_METADATA_URI/task",
+                                    portMappings=[{"containerPort": 9102}]), "STOPPED")[0]
+    finally:
+        tasks.ecs.untag_resource(resourceArn=cluster, tagKeys=["cais:listen-variables"])
+    variables, metadata = lab.output(task.id).split("\n", 1)
+    assert (variables, json.loads(metadata)["Family"]) == ("AWS_ECS_EC2", "one")
+
+
+def test_limits_and_file_capabilities_are_as_in_docker(lab, tmp_path):
+    layer, net_raw = io.BytesIO(), struct.pack("<5I", 0x02000001, 1 << 13, 0, 0, 0)
+    with tarfile.open(fileobj=layer, mode="w", format=tarfile.PAX_FORMAT) as tar, open(container_images.BUSYBOX, "rb") as program:
+        entry = tar.gettarinfo(arcname="grep", fileobj=program)
+        entry.pax_headers = {"SCHILY.xattr.security.capability": net_raw.decode()}
+        tar.addfile(entry, program)
+    tasks = Tasks(lab, container_images.make_image(tmp_path / "image", layers=[layer.getvalue()]), "none", memory="128", cpu="512")
+    script = """ulimit -n; ulimit -s; /grep CapEff /proc/self/status; cd /sys/fs/cgroup
+                cat memory.max || cat memory/memory.limit_in_bytes; cat cpu.max || cat cpu/cpu.cfs_quota_us"""
+    tasks.ecs.register_task_definition(family="one", **tasks.shared, containerDefinitions=[{
+        "name": "main", "image": tasks.image, "user": "1000", "command": ["sh", "-c", script],
+        "ulimits": [{"name": "stack", "softLimit": -1, "hardLimit": -1}]}])
+    task = tasks.wait([tasks.place()], "STOPPED")[0]
+    open_files = min(65535, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
+    assert lab.output(task.id).split()[:6] == [str(open_files), "unlimited", "CapEff:", "0000000000002000", str(128 << 20), "50000"], task.raw
+
+
+def test_a_limit_that_cannot_be_granted_is_named(tasks):
+    task = tasks.wait(tasks.run("true", ulimits=[{"name": "nofile", "softLimit": 1, "hardLimit": 2**31 - 1}]), "STOPPED")[0]
+    assert f"nofile is above {resource.getrlimit(resource.RLIMIT_NOFILE)[1]}" in task.raw["containers"][0]["reason"]
 
 
 def test_a_deployment_runs_one_image(tasks, lab, tmp_path):

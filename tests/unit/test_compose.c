@@ -95,6 +95,7 @@ TEST(a_container_is_told_who_and_where_it_is)
         {"CAIS_CONTAINER", "a"},
         {"CAIS_ZONE", "us-east-1a"},
         {"PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
+        {"AWS_EXECUTION_ENV", "AWS_ECS_EC2"},
         {"AGENT_SECRET", "(unset)"},
     };
 
@@ -444,6 +445,42 @@ TEST(a_link_to_nowhere_is_refused)
                                      "'image':'i','links':['b:store']}]}"),
                      SPEC_REFUSED);
     ck_assert_str_eq(problem, "links: there is no container b");
+}
+
+static const struct {
+    const char *labels;
+    bool is_off_in_cluster;
+    size_t count;
+} listening[] = {
+    {"", false, 3},
+    {"", true, 0},
+    {"'cais.listen-variables':'off'", false, 0},
+    {"'cais.listen-variables':'on'", true, 3},
+};
+
+TEST(host_and_port_are_switched_by_the_label_or_else_the_cluster, .rows = ROWS(listening))
+{
+    scope(text_free) char *text =
+        mem_format("{'family':'x','containerDefinitions':[{'name':'a','image':'i',"
+                   "'portMappings':[{'containerPort':80}],'dockerLabels':{%s}}]}",
+                   listening[_i].labels);
+
+    assignment->no_listen_variables = listening[_i].is_off_in_cluster;
+    ck_assert_int_eq(spec_containers(text), 0);
+    ck_assert_uint_eq(spec->containers[0]->n_offered, listening[_i].count);
+}
+
+TEST(unlimited_open_files_are_as_many_as_the_worker_has)
+{
+    struct rlimit own;
+
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &own), 0);
+    ck_assert_int_eq(
+        spec_containers("{'family':'x','containerDefinitions':[{'name':'a','image':'i',"
+                        "'ulimits':[{'name':'nofile','softLimit':-1,'hardLimit':-1}]}]}"),
+        0);
+    ck_assert_uint_eq(spec->containers[0]->limits[0]->soft, own.rlim_max);
+    ck_assert_int_eq(spec->containers[0]->definition->ulimits[0]->hard_limit, (int)own.rlim_max);
 }
 
 TEST(privileges_are_the_worker_s_to_give)

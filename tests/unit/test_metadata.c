@@ -169,6 +169,7 @@ static const struct {
     const char *says;
 } cases[] = {
     {"the container", "GET", "/v4/" ASKER, "", "", 200, "\"Image\":\"some/image:1\""},
+    {"version 3", "GET", "/v3/" ASKER "/task", "", "", 200, "\"ServiceName\":\"web\""},
     {"its labels", "GET", "/v4/" ASKER, "", "", 200, "\"Labels\":{\"team\":\"quay\","},
     {"where its lines go", "GET", "/v4/" ASKER, "", "", 200,
      "\"LogDriver\":\"json-file\",\"LogOptions\":{\"max-size\":\"1m\"}"},

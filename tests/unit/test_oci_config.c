@@ -1,4 +1,8 @@
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include "server/worker/oci/oci_config.h"
+#include "server/worker/oci/oci_json.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/worker_bench.h"
 
@@ -22,15 +26,19 @@ static const struct {
      "[\"PATH=/image\",\"HOSTNAME=h\",\"HOME=/home\",\"HOST=0.0.0.0\",\"PORT=3000\",\"A=task\"]"},
     {"the image's directory", "{}", "process.cwd", "\"/srv\""},
     {"another directory", "{'workingDirectory':'/tmp'}", "process.cwd", "\"/tmp\""},
-    {"no more privileges", "{}", "process.noNewPrivileges", "true"},
-    {"unless asked", "{'dockerSecurityOptions':['no-new-privileges:false']}",
+    {"file capabilities work", "{}", "process.noNewPrivileges", "false"},
+    {"unless forbidden", "{'dockerSecurityOptions':['no-new-privileges']}",
+     "process.noNewPrivileges", "true"},
+    {"also to the privileged",
+     "{'privileged':true,'dockerSecurityOptions':['no-new-privileges=true']}",
+     "process.noNewPrivileges", "true"},
+    {"the last option counts",
+     "{'dockerSecurityOptions':['no-new-privileges:true','no-new-privileges:false']}",
      "process.noNewPrivileges", "false"},
     {"limits", "{'ulimits':[{'name':'nofile','softLimit':10,'hardLimit':20}]}", "process.rlimits",
      "[{\"hard\":20,\"soft\":10,\"type\":\"RLIMIT_NOFILE\"}]"},
     {"memory in MiB", "{'memory':64,'memoryReservation':32}", "linux.resources.memory",
      "{\"limit\":67108864,\"reservation\":33554432}"},
-    {"swap counts with memory", "{'memory':64,'linuxParameters':{'maxSwap':0}}",
-     "linux.resources.memory.swap", "67108864"},
     {"cpu is a share", "{'cpu':512}", "linux.resources.cpu.shares", "512"},
     {"and never less than 2", "{}", "linux.resources.cpu.shares", "2"},
     {"a bound for fork bombs", "{}", "linux.resources.pids.limit", "2048"},
@@ -153,6 +161,47 @@ TEST(swappiness_is_for_kernels_that_have_it)
         ck_assert_int_eq(json_integer_value(value), 0);
         json_decref(json);
     }
+}
+
+/* In a task of 256 MiB and half a core. */
+static const struct {
+    const char *definition, *path, *value;
+} in_task[] = {
+    {"{}", "linux.resources.memory", "{\"limit\":268435456,\"swap\":536870912}"},
+    {"{'memory':64}", "linux.resources.memory", "{\"limit\":67108864,\"swap\":134217728}"},
+    {"{'memory':64,'linuxParameters':{'maxSwap':0}}", "linux.resources.memory.swap", "67108864"},
+    {"{'linuxParameters':{'maxSwap':1}}", "linux.resources.memory.swap", "269484032"},
+    {"{'cpu':9}", "linux.resources.cpu", "{\"period\":100000,\"quota\":50000,\"shares\":9}"},
+};
+
+TEST(a_container_shows_its_task_s_limits_and_has_limited_swap, .rows = ROWS(in_task))
+{
+    json_t *json = config_with(
+        in_task[_i].definition,
+        (struct oci_config){.task_memory_bytes = 256 << 20, .task_cpu = 512, .counts_swap = true});
+
+    check_at(json, in_task[_i].path, in_task[_i].value, in_task[_i].definition);
+    json_decref(json);
+}
+
+TEST(unlimited_is_written_as_the_kernel_has_it_and_read_back)
+{
+    json_t *json = config_of("{'command':['{\\'hard\\':9223372036854775807}'],"
+                             "'ulimits':[{'name':'stack','softLimit':-1,'hardLimit':-1}]}",
+                             0);
+    int file = memfd_create("config", MFD_CLOEXEC);
+    scope(text_free) char *path = mem_format("/proc/self/fd/%d", file);
+    scope(json_free) json_t *read_back = NULL;
+    char text[8192] = {0};
+
+    ck_assert_int_eq(oci_json_write(json, file), 0);
+    ck_assert_int_gt(pread(file, text, sizeof text - 1, 0), 0);
+    ck_assert_ptr_nonnull(
+        strstr(text, "\"soft\":18446744073709551615,\"hard\":18446744073709551615"));
+    ck_assert_ptr_nonnull(strstr(text, "9223372036854775807")); /* The argument. */
+    read_back = oci_json_read(path);
+    ck_assert(json_equal(read_back, json));
+    json_decref(json);
 }
 
 TEST(a_definition_is_honoured, .rows = ROWS(cases))

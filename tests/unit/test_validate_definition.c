@@ -153,6 +153,8 @@ static const struct {
      "Invalid systemControls setting for container 'app': 'vm.swappiness' is not"},
     {"'memory':32,'dockerSecurityOptions':['apparmor:x']", "", CLIENT,
      "containerDefinitions.dockerSecurityOptions other than no-new-privileges"},
+    {"'memory':32,'dockerLabels':{'cais.listen-variables':'no'}", "", CLIENT,
+     "The docker label cais.listen-variables is on or off"},
     {"'memory':32,'ulimits':[{'name':'core','softLimit':-2,'hardLimit':-2}]", "", CLIENT,
      "The limits of a ulimit are numbers from 0 on, or -1"},
     {"'memory':64,'cpu':256", ",'cpu':'256','memory':'64'", FINE, NULL},

@@ -20,6 +20,7 @@
 #include "server/cli/verb.h"
 #include "server/lab/hardware/sheet.h"
 #include "server/lab/verbs.h"
+#include "server/worker/oci/oci_json.h"
 
 #define PLACE "/.cais-lab" /* Of DIR/hardware, in the container. */
 
@@ -93,15 +94,14 @@ static void save(const json_t *config)
 {
     mode_t before = umask(077);
 
-    if (json_dump_file(config, "config.draft", JSON_COMPACT) < 0 ||
-        rename("config.draft", "config.json") < 0)
+    if (oci_json_save(config, "config.draft") < 0 || rename("config.draft", "config.json") < 0)
         unlink("config.draft");
     umask(before);
 }
 
 static void equip(const char *sheet, const char *task)
 {
-    json_auto_t *config = json_load_file("config.json", 0, NULL);
+    json_auto_t *config = oci_json_read("config.json");
     json_t *variables = json_object_get(json_object_get(config, "process"), "env");
     const char *root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
     const char *libraries = root ? libraries_for(root) : NULL;

@@ -7,6 +7,7 @@
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "proto/task/listen_variables.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/task/task_role.h"
@@ -241,14 +242,17 @@ static int service_name(struct core *core, uint64_t service_seq, char **out)
     return 0;
 }
 
-static int cluster_name(struct core *core, uint64_t cluster_seq, char **out)
+static int add_cluster(struct core *core, uint64_t cluster_seq, Worker__Assignment *assignment)
 {
     State__Cluster *cluster = NULL;
     int r = table_cluster(core->txn, cluster_seq, &cluster);
 
     if (r < 0)
         return err_up(r);
-    *out = mem_string(cluster ? cluster->name : "");
+    assignment->cluster = mem_string(cluster ? cluster->name : "");
+    if (cluster && cluster->spec)
+        assignment->no_listen_variables = listen_variables_are_off(
+            listen_variables_tag(cluster->spec->n_tags, cluster->spec->tags), false);
     if (cluster)
         state__cluster__free_unpacked(cluster, NULL);
     return 0;
@@ -343,7 +347,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
                    assignment);
     if (stop)
         return err_up(let_serve_on(all, task, status, assignment));
-    r = cluster_name(all->core, task->cluster_seq, &assignment->cluster);
+    r = add_cluster(all->core, task->cluster_seq, assignment);
     if (r == 0)
         r = service_name(all->core, task->service_seq, &assignment->service);
     if (r < 0)

@@ -207,7 +207,8 @@ static void make_credentials(struct answering *answering)
     metadata_asker_fini(&found);
 }
 
-/* In the pool: answer /v4/ASKER..., or /api/ASKER/task-protection/v1/state. */
+/* In the pool: answer /v4/ASKER..., /v3/ASKER..., which gets the same, or
+ * /api/ASKER/task-protection/v1/state. */
 static void make_answer(uv_work_t *work)
 {
     struct answering *answering = work->data;
@@ -353,7 +354,8 @@ static enum MHD_Result route(struct request *request, const char *path, const ch
                           "only a task itself is answered, by the address it was told");
     if (!put && strcmp(method, MHD_HTTP_METHOD_GET) != 0)
         return reply_text(request, 405, "only GET is answered here");
-    if (strncmp(path, "/v4/", 4) == 0 || strncmp(path, "/api/", 5) == 0 ||
+    if (strncmp(path, "/v4/", 4) == 0 || strncmp(path, "/v3/", 4) == 0 ||
+        strncmp(path, "/api/", 5) == 0 ||
         (!put && strncmp(path, CREDENTIALS_PATH, strlen(CREDENTIALS_PATH)) == 0))
         return begin_answer(request, path, put);
     return reply_text(request, 404, "there is nothing here: see ECS_CONTAINER_METADATA_URI_V4");

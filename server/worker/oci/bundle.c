@@ -22,8 +22,10 @@
 #include "server/worker/oci/gpus.h"
 #include "server/worker/oci/oci_config.h"
 #include "server/worker/oci/oci_edits.h"
+#include "server/worker/oci/oci_json.h"
 #include "server/worker/oci/pause_process.h"
 #include "server/worker/release.h"
+#include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/users/oci_user.h"
@@ -61,14 +63,15 @@ static char *write_config(const Supervise__Container *container, const struct oc
 {
     scope(text_free) char *path = bundle_path(container, "config.json");
     scope(json_free) json_t *json = oci_config_new(config);
+    int r;
 
     if (!json)
         return mem_string("an argument or variable is not UTF-8");
     oci_edits_apply(gpus, container, json);
-    if (private_files_link(container->name, path) < 0 ||
-        json_dump_file(json, path, JSON_COMPACT) < 0)
-        return mem_format("write %s: %s", path, strerror(errno));
-    return NULL;
+    r = private_files_link(container->name, path);
+    if (r == 0)
+        r = oci_json_save(json, path);
+    return r < 0 ? mem_format("write %s: %s", path, strerror(-r)) : NULL;
 }
 
 /* What depends on this machine and the image. */
@@ -235,6 +238,9 @@ static char *describe(const Supervise__Spec *spec, const Supervise__Container *c
         .hostname = hostname,
         .cgroup_path = cgroup,
         .root = container->users ? FILES_ROOT : "rootfs",
+        .task_memory_bytes = spec->memory_bytes,
+        .task_cpu = spec->cpu,
+        .counts_swap = spec->n_cgroups && cgroup_counts_swap(spec->cgroups[spec->n_cgroups - 1]),
         .has_swappiness = access("/sys/fs/cgroup/cgroup.controllers", F_OK) < 0,
         .init = init,
         .home = found->user.home,

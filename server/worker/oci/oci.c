@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci_environment.h"
+#include "server/worker/oci/oci_json.h"
 #include "server/worker/release.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/checks/check_group.h"
@@ -114,14 +115,14 @@ static int write_process(const Supervise__Container *container, char **argv, siz
     scope(text_free) char *path = bundle_path(container, "config.json");
     scope(text_free) char *own = mem_format("TERM=%s", term ? term : "");
     int file = memfd_create("process", 0);
-    json_t *config = json_load_file(path, 0, NULL);
+    json_t *config = oci_json_read(path);
     json_t *process = json_object_get(config, "process");
 
     json_object_set_new(process, "args", texts(argv, argc));
     json_object_set_new(process, "terminal", json_boolean(term != NULL));
     if (term)
         oci_environment_set(json_object_get(process, "env"), own);
-    json_dumpfd(process, file, JSON_COMPACT); /* On an error the runtime will complain. */
+    (void)oci_json_write(process, file); /* On an error the runtime will complain. */
     json_decref(config);
     return file;
 }

@@ -2,10 +2,13 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "proto/base/mem.h"
 #include "proto/task/capability.h"
 #include "server/worker/oci/oci_environment.h"
+#include "server/worker/oci/oci_json.h"
+#include "server/worker/runtime/cgroup.h"
 #include "server/worker/users/id_range.h"
 
 enum {
@@ -65,12 +68,14 @@ static json_t *capability_sets(json_t *capabilities, bool root)
                      root ? json_incref(capabilities) : json_array(), "inheritable", "ambient");
 }
 
-static bool has_option(const Ecs__ContainerDefinition *definition, const char *option)
+/* The option is no-new-privileges, alone or with a value after ":" or "=". The last one counts. */
+static bool forbids_new_privileges(const Ecs__ContainerDefinition *definition)
 {
-    for (size_t i = 0; i < definition->n_docker_security_options; i++)
-        if (!strcmp(definition->docker_security_options[i], option))
-            return true;
-    return false;
+    size_t count = definition->n_docker_security_options;
+    const char *value =
+        count ? strpbrk(definition->docker_security_options[count - 1], ":=") : NULL;
+
+    return count > 0 && !(value && strcasecmp(value + 1, "false") == 0);
 }
 
 static bool wants_init(const Ecs__ContainerDefinition *definition)
@@ -125,7 +130,7 @@ static const char *directory(const Supervise__Container *container)
 /* Negative: no limit. */
 static json_t *limit(int32_t value)
 {
-    return json_integer(value < 0 ? INT64_MAX : value);
+    return json_integer(value < 0 ? OCI_UNLIMITED : value);
 }
 
 static json_t *process_limits(const Ecs__ContainerDefinition *definition)
@@ -151,13 +156,12 @@ static json_t *process(const struct oci_config *config, json_t *capabilities)
 {
     const Supervise__Container *container = config->container;
     const Ecs__ContainerDefinition *definition = container->definition;
-    bool may_gain = definition->privileged || has_option(definition, "no-new-privileges:false");
 
-    return json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:o, s:b}", "terminal", 0, "user",
-                     user(config), "args", arguments(config), "env", oci_environment_new(config),
-                     "cwd", directory(container), "capabilities",
-                     capability_sets(capabilities, config->uid == 0), "rlimits",
-                     process_limits(definition), "noNewPrivileges", !may_gain);
+    return json_pack(
+        "{s:b, s:o, s:o, s:o, s:s, s:o, s:o, s:b}", "terminal", 0, "user", user(config), "args",
+        arguments(config), "env", oci_environment_new(config), "cwd", directory(container),
+        "capabilities", capability_sets(capabilities, config->uid == 0), "rlimits",
+        process_limits(definition), "noNewPrivileges", forbids_new_privileges(definition));
 }
 
 /* ---- file systems */
@@ -241,21 +245,24 @@ static json_t *mounts_of(const struct oci_config *config)
 
 /* ---- what it may use */
 
+/* A container without a limit repeats its task's, since programs size their heaps by what their own
+ * control group says. "swap" is memory and swap together; Docker's default is twice the memory. */
 static json_t *memory(const struct oci_config *config)
 {
     const Ecs__ContainerDefinition *definition = config->container->definition;
     const Ecs__LinuxParameters *parameters = definition->linux_parameters;
+    json_int_t bytes =
+        definition->memory > 0 ? definition->memory * mib : (json_int_t)config->task_memory_bytes;
+    json_int_t swap = parameters && parameters->has_max_swap ? parameters->max_swap * mib : bytes;
     json_t *memory = json_object();
 
-    if (definition->memory > 0)
-        json_object_set_new(memory, "limit", json_integer(definition->memory * mib));
+    if (bytes > 0)
+        json_object_set_new(memory, "limit", json_integer(bytes));
     if (definition->memory_reservation > 0)
         json_object_set_new(memory, "reservation",
                             json_integer(definition->memory_reservation * mib));
-    if (definition->memory > 0 && parameters && parameters->has_max_swap)
-        json_object_set_new(
-            memory, "swap",
-            json_integer(((json_int_t)definition->memory + parameters->max_swap) * mib));
+    if (bytes > 0 && config->counts_swap)
+        json_object_set_new(memory, "swap", json_integer(bytes + swap));
     if (parameters && parameters->has_swappiness && config->has_swappiness)
         json_object_set_new(memory, "swappiness", json_integer(parameters->swappiness));
     return memory;
@@ -264,6 +271,18 @@ static json_t *memory(const struct oci_config *config)
 static json_int_t cpu_shares(int32_t cpu)
 {
     return cpu < SHARES_LEAST ? SHARES_LEAST : cpu > SHARES_MOST ? SHARES_MOST : cpu;
+}
+
+/* The task's quota is repeated, too: programs size their thread pools by it. */
+static json_t *cpu(const struct oci_config *config)
+{
+    json_t *cpu = json_pack("{s:I}", "shares", cpu_shares(config->container->definition->cpu));
+
+    if (config->task_cpu) {
+        json_object_set_new(cpu, "quota", json_integer(cgroup_quota_us(config->task_cpu)));
+        json_object_set_new(cpu, "period", json_integer(CGROUP_PERIOD_US));
+    }
+    return cpu;
 }
 
 /* The first rule denies all devices; the runtime itself allows /dev/null and the like. */
@@ -286,8 +305,8 @@ static json_t *device_rules(const struct oci_config *config)
 static json_t *resources(const struct oci_config *config)
 {
     const Ecs__ContainerDefinition *definition = config->container->definition;
-    json_t *resources = json_pack("{s:o, s:o, s:{s:I}}", "devices", device_rules(config), "memory",
-                                  memory(config), "cpu", "shares", cpu_shares(definition->cpu));
+    json_t *resources = json_pack("{s:o, s:o, s:o}", "devices", device_rules(config), "memory",
+                                  memory(config), "cpu", cpu(config));
 
     if (!definition->privileged)
         json_object_set_new(resources, "pids", json_pack("{s:i}", "limit", OCI_PROCESSES_MAX));

@@ -2,9 +2,8 @@
  * Builds an OCI runtime's config.json from a container definition. Pure.
  *
  * The defaults are those of ECS and Docker: 14 capabilities, a seccomp allow list, masked and
- * read-only parts of /proc and /sys, namespaces of its own. Two things are stricter: set-user-ID
- * programs gain no privileges, unless dockerSecurityOptions have "no-new-privileges:false", and the
- * number of processes is limited. dockerLabels are not passed on, since crun takes some annotations
+ * read-only parts of /proc and /sys, namespaces of its own. One thing is stricter: the number of
+ * processes is limited. dockerLabels are not passed on, since crun takes some annotations
  * for orders.
  */
 #pragma once
@@ -51,6 +50,9 @@ struct oci_config {
      * namespace's /dev/shm is used, too. */
     const char *pid_namespace;
     const char *ipc_namespace;
+    uint64_t task_memory_bytes; /* The task's limits; 0: none. */
+    uint32_t task_cpu;
+    bool counts_swap;    /* The kernel can limit the swap of a control group. */
     bool has_swappiness; /* cgroup v2 has no swappiness. */
     const char *init;    /* Program for initProcessEnabled, on this machine. */
     const char *home;    /* Home directory of its user. */

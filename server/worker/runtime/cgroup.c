@@ -22,7 +22,6 @@
 
 enum {
     CPU_UNITS = 1024,      /* A core. */
-    PERIOD_US = 100000,    /* The kernel's default. */
     QUOTA_LEAST_US = 1000, /* The kernel takes no less. */
     SHARES_LEAST = 2,      /* Version 1: 2..262144, 1024 the default. */
     WEIGHT_MOST = 10000,   /* Version 2: 1..10000, 100 the default. */
@@ -311,9 +310,9 @@ void cgroup_base_fini(struct cgroup_base *base)
 
 /* ---- a task's group */
 
-static int64_t quota_us(uint32_t cpu)
+int64_t cgroup_quota_us(uint32_t cpu)
 {
-    int64_t quota = (int64_t)cpu * PERIOD_US / CPU_UNITS;
+    int64_t quota = (int64_t)cpu * CGROUP_PERIOD_US / CPU_UNITS;
 
     return quota < QUOTA_LEAST_US ? QUOTA_LEAST_US : quota;
 }
@@ -324,7 +323,7 @@ static int limit_version_2(const char *dir, const struct cgroup_limits *limits)
     int r = 0;
 
     if (limits->cpu)
-        r = write_text(dir, "cpu.max", "%ld %d", quota_us(limits->cpu), PERIOD_US);
+        r = write_text(dir, "cpu.max", "%ld %d", cgroup_quota_us(limits->cpu), CGROUP_PERIOD_US);
     if (r == 0 && limits->cpu_weight)
         r = write_text(dir, "cpu.weight", "%u",
                        weight < 1             ? 1
@@ -340,7 +339,7 @@ static int limit_version_1(const char *cpu, const char *memory, const struct cgr
     int r = 0;
 
     if (limits->cpu)
-        r = write_text(cpu, "cpu.cfs_quota_us", "%ld", quota_us(limits->cpu));
+        r = write_text(cpu, "cpu.cfs_quota_us", "%ld", cgroup_quota_us(limits->cpu));
     if (r == 0 && limits->cpu_weight)
         r = write_text(cpu, "cpu.shares", "%u",
                        limits->cpu_weight < SHARES_LEAST ? SHARES_LEAST : limits->cpu_weight);
@@ -415,6 +414,14 @@ pid_t cgroup_fork(const char *dir)
     scope(file_close) int fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
     return cgroup_fork_into(fd);
+}
+
+bool cgroup_counts_swap(const char *dir)
+{
+    scope(stream_end) FILE *version_1 = open_text(dir, "memory.memsw.limit_in_bytes");
+    scope(stream_end) FILE *version_2 = open_text(dir, "memory.swap.max");
+
+    return version_1 || version_2;
 }
 
 uint64_t cgroup_oom_kills(const char *dir)

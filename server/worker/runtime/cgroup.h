@@ -19,7 +19,8 @@
 #include "proto/base/scope.h"
 
 enum {
-    CGROUP_DIRS_MAX = 2, /* Version 1 has one directory for each controller. */
+    CGROUP_DIRS_MAX = 2,       /* Version 1 has one directory for each controller. */
+    CGROUP_PERIOD_US = 100000, /* Of cpu quotas; the kernel's default. */
 };
 
 /* The group below which tasks get theirs. */
@@ -48,6 +49,12 @@ void cgroup_base_fini(struct cgroup_base *base);
 int cgroup_make(const struct cgroup_base *base, const char *task_id,
                 const struct cgroup_limits *limits, char *out_dirs[CGROUP_DIRS_MAX],
                 size_t *out_count);
+
+/* The quota for a hard limit in cpu units. */
+int64_t cgroup_quota_us(uint32_t cpu);
+
+/* Whether swap can be limited in this group of the memory controller. */
+bool cgroup_counts_swap(const char *dir);
 
 /* Move the calling process, which must have one thread, into the group. */
 int cgroup_join(const char *dir);

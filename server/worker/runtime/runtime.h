@@ -74,6 +74,7 @@ struct runtime_config {
     const char *dir;     /* Absolute; task_dir_init() was called on it. */
     const char *address; /* Numeric. */
     const char *zone;
+    bool fargate;         /* Tasks have launch type FARGATE. */
     const char *metadata; /* As in struct spec_source, like the next three. */
     const char *credentials;
     const char *api;

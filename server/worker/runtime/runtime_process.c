@@ -382,6 +382,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->gpus = config->gpus;
     process->oci = mem_string(config->oci);
     process->mixed = config->mixed;
+    process->fargate = config->fargate;
     process->privileged = config->privileged;
     process->own_users = config->own_users;
     process->hides = config->hides;

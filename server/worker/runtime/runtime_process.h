@@ -15,7 +15,7 @@ struct process_runtime {
     char *metadata, *credentials, *api, *secrets, *environment_files; /* As runtime_config. */
     char *oci;  /* The OCI runtime's path; NULL: all tasks are plain processes. */
     bool mixed; /* As runtime_config has it. */
-    bool privileged, own_users, hides;
+    bool fargate, privileged, own_users, hides;
     const struct file_system_settings *file_systems;
     const struct host_policy *host_policy;
     uint32_t gpus;

@@ -264,6 +264,7 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
         .task_path = path,
         .address = process->address,
         .zone = process->zone,
+        .fargate = process->fargate,
         .metadata = process->metadata,
         .credentials = process->credentials,
         .api = process->api,

@@ -17,6 +17,7 @@
 #include "server/worker/spec/spec_environment.h"
 #include "server/worker/spec/spec_health.h"
 #include "server/worker/spec/spec_order.h"
+#include "server/worker/spec/spec_ulimits.h"
 #include "server/worker/users/user.h"
 
 enum {
@@ -159,51 +160,15 @@ static char *set_bindings(const struct spec_source *spec_source, Supervise__Cont
 
 /* ---- limits */
 
-static void add_limit(Supervise__Container *out, int resource, uint64_t soft, uint64_t hard)
-{
-    Supervise__Limit *limit = mem_new(Supervise__Limit);
-
-    supervise__limit__init(limit);
-    limit->resource = (uint32_t)resource;
-    limit->soft = soft;
-    limit->hard = hard;
-    out->limits = mem_resize(out->limits, out->n_limits + 1, sizeof *out->limits);
-    out->limits[out->n_limits++] = limit;
-}
-
 static void set_limits(const struct spec_source *spec_source, Supervise__Container *out,
                        const Ecs__ContainerDefinition *definition)
 {
-    static const int resources[] = {
-        [ECS__ULIMIT_NAME__VALUE__core] = RLIMIT_CORE,
-        [ECS__ULIMIT_NAME__VALUE__cpu] = RLIMIT_CPU,
-        [ECS__ULIMIT_NAME__VALUE__data] = RLIMIT_DATA,
-        [ECS__ULIMIT_NAME__VALUE__fsize] = RLIMIT_FSIZE,
-        [ECS__ULIMIT_NAME__VALUE__locks] = RLIMIT_LOCKS,
-        [ECS__ULIMIT_NAME__VALUE__memlock] = RLIMIT_MEMLOCK,
-        [ECS__ULIMIT_NAME__VALUE__msgqueue] = RLIMIT_MSGQUEUE,
-        [ECS__ULIMIT_NAME__VALUE__nice] = RLIMIT_NICE,
-        [ECS__ULIMIT_NAME__VALUE__nofile] = RLIMIT_NOFILE,
-        [ECS__ULIMIT_NAME__VALUE__nproc] = RLIMIT_NPROC,
-        [ECS__ULIMIT_NAME__VALUE__rss] = RLIMIT_RSS,
-        [ECS__ULIMIT_NAME__VALUE__rtprio] = RLIMIT_RTPRIO,
-        [ECS__ULIMIT_NAME__VALUE__rttime] = RLIMIT_RTTIME,
-        [ECS__ULIMIT_NAME__VALUE__sigpending] = RLIMIT_SIGPENDING,
-        [ECS__ULIMIT_NAME__VALUE__stack] = RLIMIT_STACK,
-    };
     int32_t memory = memory_of(spec_source, definition);
     uint64_t bytes = memory > 0 ? (uint64_t)memory * mib : task_memory_bytes(spec_source);
 
     if (spec_source->memory_by_rlimit && bytes)
-        add_limit(out, RLIMIT_DATA, bytes, bytes);
-    for (size_t i = 0; i < definition->n_ulimits; i++) {
-        const Ecs__Ulimit *limit = definition->ulimits[i];
-
-        if (limit->has_name && (size_t)limit->name < sizeof resources / sizeof *resources)
-            add_limit(out, resources[limit->name],
-                      limit->soft_limit < 0 ? RLIM_INFINITY : (uint64_t)limit->soft_limit,
-                      limit->hard_limit < 0 ? RLIM_INFINITY : (uint64_t)limit->hard_limit);
-    }
+        spec_add_limit(out, RLIMIT_DATA, bytes, bytes);
+    spec_ulimits(out);
 }
 
 /* ---- real containers: what their runtime is to know */
@@ -246,6 +211,11 @@ static void set_origin(const struct spec_source *spec_source, Supervise__Spec *s
 
 static void set_runtime(const struct spec_source *spec_source, Supervise__Spec *spec)
 {
+    struct cgroup_limits limits;
+
+    spec_limits(spec_source, &limits);
+    spec->memory_bytes = limits.memory_bytes;
+    spec->cpu = limits.cpu;
     spec->runtime = mem_string(spec_source->runtime);
     spec->cgroup_path = mem_format("%s/cais-%s", spec_source->cgroup_path, spec->task_id);
     spec->own_users = spec_source->own_users;

@@ -30,6 +30,7 @@ struct spec_source {
     const char *address;   /* The worker's address, for HOST. */
     bool own_address;      /* `address` belongs to this task alone (loopback.h). */
     const char *zone;
+    bool fargate; /* The worker's tasks have launch type FARGATE. */
 
     /* URLs for the machine's processes, as metadata_urls() gives them. NULL: there are none. */
     const char *metadata, *credentials, *api;

@@ -6,6 +6,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/logs/firelens.h"
+#include "proto/task/listen_variables.h"
 #include "proto/task/volume.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
@@ -68,9 +69,14 @@ static bool has_own_network(const struct spec_source *spec_source)
                                      definition->network_mode == ECS__NETWORK_MODE__VALUE__host);
 }
 
-/* PORT and HOST: where the container should listen. */
+/* PORT and HOST: where the container should listen. A cluster does not switch them off for plain
+ * processes, which have no other way to learn their ports. */
 static void offer_ports(const struct spec_source *spec_source, Supervise__Container *out)
 {
+    bool off_in_cluster = spec_source->runtime && spec_source->assignment->no_listen_variables;
+
+    if (listen_variables_are_off(listen_variables_label(out->definition), off_in_cluster))
+        return;
     offer(spec_source, out,
           mem_format("HOST=%s", has_own_network(spec_source) ? "0.0.0.0" : spec_source->address));
     for (size_t i = 0; i < out->n_bindings; i++) {
@@ -91,6 +97,8 @@ static void set_metadata(const struct spec_source *spec_source, Supervise__Conta
 
     if (!spec_source->metadata || !spec_source->secret)
         return;
+    set_variable(out, mem_format("ECS_CONTAINER_METADATA_URI=%s/v3/%s-%s-%s", url, id,
+                                 spec_source->secret, out->name));
     set_variable(out, mem_format("ECS_CONTAINER_METADATA_URI_V4=%s/v4/%s-%s-%s", url, id,
                                  spec_source->secret, out->name));
     set_variable(
@@ -286,6 +294,8 @@ static void set_own(const struct spec_source *spec_source, Supervise__Container 
     set_variable(out, mem_format("CAIS_SERVICE=%s", assignment->service));
     set_variable(out, mem_format("CAIS_CONTAINER=%s", out->name));
     set_variable(out, mem_format("CAIS_ZONE=%s", spec_source->zone));
+    set_variable(
+        out, mem_format("AWS_EXECUTION_ENV=AWS_ECS_%s", spec_source->fargate ? "FARGATE" : "EC2"));
     set_metadata(spec_source, out);
     set_gpus(out);
     if (out->definition->firelens_configuration && firelens_is_fluentd(out->definition))

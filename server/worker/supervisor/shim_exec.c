@@ -13,15 +13,18 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "server/base/descriptors.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/release.h"
 #include "server/worker/runtime/cgroup.h"
+#include "server/worker/spec/spec_ulimits.h"
 #include "server/worker/supervisor/checks/check_keeper.h"
 
 enum {
     EXIT_NOT_STARTED = 127,
     ERROR_BYTES = 512,
+    CONTAINER_OPEN_FILES = 65535, /* ECS's default. */
 };
 
 /* A process to start. Borrows all. */
@@ -77,36 +80,52 @@ static const char *set_files(const struct start *start)
     return NULL;
 }
 
+/* Returns a whole reason with errno 0 if the hard limit is above what this process may set. */
+static const char *set_limit(int resource, rlim_t soft, rlim_t hard)
+{
+    struct rlimit own, value = {.rlim_cur = soft, .rlim_max = hard};
+    const char *reason;
+
+    if (setrlimit((__rlimit_resource_t)resource, &value) == 0)
+        return NULL;
+    if (errno != EPERM || getrlimit((__rlimit_resource_t)resource, &own) < 0)
+        return "ulimits";
+    reason =
+        mem_format("ulimits: the hardLimit of %s is above %llu, which is the worker's own, and "
+                   "the kernel does not grant that",
+                   spec_ulimit_name(resource), (unsigned long long)own.rlim_max);
+    return errno = 0, reason;
+}
+
 static const char *set_limits(const Supervise__Container *container)
 {
-    for (size_t i = 0; i < container->n_limits; i++) {
-        const Supervise__Limit *limit = container->limits[i];
-        struct rlimit value = {.rlim_cur = limit->soft, .rlim_max = limit->hard};
+    const char *failed = NULL;
 
-        if (setrlimit((__rlimit_resource_t)limit->resource, &value) < 0)
-            return "ulimits";
+    for (size_t i = 0; i < container->n_limits && !failed; i++) {
+        const Supervise__Limit *limit = container->limits[i];
+
+        failed = set_limit((int)limit->resource, limit->soft, limit->hard);
     }
-    return NULL;
+    return failed;
 }
 
 /* The OCI runtime sets the container's limits as the container's root user, who may only lower
- * them. So the hard limits are raised here first. */
+ * them. So the hard limits are raised here first. Other limits are inherited. */
 static const char *raise_limits(const Supervise__Container *container)
 {
-    for (size_t i = 0; i < container->n_limits; i++) {
+    const char *failed = NULL;
+
+    descriptors_set(CONTAINER_OPEN_FILES);
+    for (size_t i = 0; i < container->n_limits && !failed; i++) {
         const Supervise__Limit *limit = container->limits[i];
-        __rlimit_resource_t resource = (__rlimit_resource_t)limit->resource;
         struct rlimit now;
 
-        if (getrlimit(resource, &now) < 0)
+        if (getrlimit((__rlimit_resource_t)limit->resource, &now) < 0)
             return "ulimits";
-        if (now.rlim_max >= limit->hard)
-            continue;
-        now.rlim_max = limit->hard;
-        if (setrlimit(resource, &now) < 0)
-            return "ulimits";
+        if (now.rlim_max < limit->hard)
+            failed = set_limit((int)limit->resource, now.rlim_cur, limit->hard);
     }
-    return NULL;
+    return failed;
 }
 
 static const char *set_cgroups(const Supervise__Spec *spec)
@@ -394,6 +413,8 @@ static char *told(struct obstacle obstacle)
 {
     const char *subject = obstacle.subject;
 
+    if (!errno)
+        return mem_string(obstacle.what);
     return mem_format("%s%s%s: %s", obstacle.what, *subject ? " " : "", subject, strerror(errno));
 }
 

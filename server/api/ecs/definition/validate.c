@@ -6,6 +6,7 @@
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/fargate.h"
+#include "proto/task/listen_variables.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
@@ -88,6 +89,8 @@ static void check_environment(struct check *check, const Ecs__ContainerDefinitio
 {
     const Ecs__RepositoryCredentials *credentials = container->repository_credentials;
 
+    if (!listen_variables_is_valid(listen_variables_label(container)))
+        check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " is on or off.");
     check_count(check, "environmentFiles", container->n_environment_files, LIMIT_ENVIRONMENT_FILES);
     for (size_t i = 0; i < container->n_environment_files && !check->problem; i++)
         check_environment_file(check, container->environment_files[i]);

@@ -1,0 +1,32 @@
+#include "proto/task/listen_variables.h"
+
+#include <string.h>
+
+const char *listen_variables_tag(size_t count, Ecs__Tag *const *tags)
+{
+    for (size_t i = 0; i < count; i++)
+        if (tags[i]->key && strcmp(tags[i]->key, LISTEN_VARIABLES_TAG) == 0)
+            return tags[i]->value ? tags[i]->value : "";
+    return NULL;
+}
+
+const char *listen_variables_label(const Ecs__ContainerDefinition *container)
+{
+    for (size_t i = 0; i < container->n_docker_labels; i++) {
+        const Ecs__MapEntry *label = container->docker_labels[i];
+
+        if (label->key && strcmp(label->key, LISTEN_VARIABLES_LABEL) == 0)
+            return label->value ? label->value : "";
+    }
+    return NULL;
+}
+
+bool listen_variables_is_valid(const char *value)
+{
+    return !value || strcmp(value, "on") == 0 || strcmp(value, "off") == 0;
+}
+
+bool listen_variables_are_off(const char *value, bool otherwise)
+{
+    return value ? strcmp(value, "off") == 0 : otherwise;
+}

@@ -1,0 +1,17 @@
+/*
+ * The `ulimits` of a container definition, as limits of setrlimit(2).
+ */
+#pragma once
+
+#include <stdint.h>
+
+#include "proto/supervise.pb-c.h"
+
+void spec_add_limit(Supervise__Container *out, int resource, uint64_t soft, uint64_t hard);
+
+/* Add those of out->definition. Linux has no unlimited `nofile`, so -1 becomes the worker's own
+ * hard limit, in that definition too. */
+void spec_ulimits(Supervise__Container *out);
+
+/* ECS's name of a resource: "nofile" for RLIMIT_NOFILE. */
+const char *spec_ulimit_name(int resource);
