@@ -123,6 +123,55 @@ static inline Balancer__Listener *add_listener(Balancer__Configuration *to, uint
     return listener;
 }
 
+static inline Elbv2__RuleCondition *condition(const char *field)
+{
+    Elbv2__RuleCondition *made = MAKE(Elbv2__RuleCondition, elbv2__rule_condition);
+
+    made->field = mem_string(field);
+    return made;
+}
+
+/* "FIELD VALUE", or "http-header NAME VALUE", or "query-string KEY VALUE" with "-" for no key. */
+static inline Elbv2__RuleCondition *parse(const char *field, const char *name, const char *value)
+{
+    Elbv2__RuleCondition *made = condition(field);
+
+    if (strcmp(field, "http-header") == 0) {
+        made->http_header_config =
+            MAKE(Elbv2__HttpHeaderConditionConfig, elbv2__http_header_condition_config);
+        made->http_header_config->http_header_name = mem_string(name);
+        APPEND(made->http_header_config, values, mem_string(value));
+    } else if (strcmp(field, "query-string") == 0) {
+        Elbv2__QueryStringKeyValuePair *pair =
+            MAKE(Elbv2__QueryStringKeyValuePair, elbv2__query_string_key_value_pair);
+
+        made->query_string_config =
+            MAKE(Elbv2__QueryStringConditionConfig, elbv2__query_string_condition_config);
+        pair->key = mem_string(name);
+        pair->value = mem_string(value);
+        APPEND(made->query_string_config, values, pair);
+    } else if (strcmp(field, "source-ip") == 0) {
+        made->source_ip_config =
+            MAKE(Elbv2__SourceIpConditionConfig, elbv2__source_ip_condition_config);
+        APPEND(made->source_ip_config, values, mem_string(value));
+    } else {
+        APPEND(made, values, mem_string(value));
+    }
+    return made;
+}
+
+/* Takes both. */
+static inline Balancer__Rule *add_rule(Balancer__Listener *to, Elbv2__RuleCondition *condition,
+                                       Elbv2__Action *action)
+{
+    Balancer__Rule *rule = MAKE(Balancer__Rule, balancer__rule);
+
+    APPEND(rule, conditions, condition);
+    APPEND(rule, actions, action);
+    APPEND(to, rules, rule);
+    return rule;
+}
+
 static inline Balancer__Configuration *configuration(void)
 {
     Balancer__Configuration *made = MAKE(Balancer__Configuration, balancer__configuration);

@@ -216,6 +216,29 @@ TEST(what_haproxy_refuses_later_is_left_out_alone)
     expect_refusal();
 }
 
+static const char *const switches[] = {"false", "true"};
+
+/* The target is a second listener, which answers by a rule whether the header is there. */
+TEST(http_2_and_headers_on_tls_can_be_switched, .rows = ROWS(switches))
+{
+    Balancer__Configuration *made = with_tls("HTTPS");
+    Balancer__Listener *front = made->listeners[0];
+    Balancer__TargetGroup *group = add_group(made, 1);
+
+    elbv2__action__free_unpacked(front->default_actions[0], NULL);
+    front->default_actions[0] = forward(group);
+    APPEND(front, attributes, attribute("routing.http2.enabled", switches[_i]));
+    APPEND(front, attributes,
+           attribute("routing.http.x_amzn_tls_version_and_cipher_suite.enabled", switches[_i]));
+    add_target(group, 1, PORT + 1);
+    add_rule(add_listener(made, 2, PORT + 1, fixed("200", "without")),
+             parse("http-header", "X-Amzn-Tls-Version", "TLSv1.3"), fixed("200", "with"));
+    serve(1, made);
+    loop_until(count_healthy(node) == 1);
+    ck_assert_str_eq(RUN("curl", "-sk", "-w", " %{http_version}", "https://127.0.0.1:8080/"),
+                     _i ? "with 2" : "without 1.1");
+}
+
 /* ---- security policies */
 
 static bool has_word(const char *words, const char *word)

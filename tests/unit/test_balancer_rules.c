@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <signal.h>
 
+#include "proto/codec/message.h"
 #include "server/worker/balancer/node.h"
 #include "tests/unit/balancer_world.h"
 #include "tests/unit/cases.h"
@@ -43,55 +44,6 @@ static void tear_down(void)
 }
 
 /* ---- rules */
-
-static Elbv2__RuleCondition *condition(const char *field)
-{
-    Elbv2__RuleCondition *made = MAKE(Elbv2__RuleCondition, elbv2__rule_condition);
-
-    made->field = mem_string(field);
-    return made;
-}
-
-/* "FIELD VALUE", or "http-header NAME VALUE", or "query-string KEY VALUE" with "-" for no key. */
-static Elbv2__RuleCondition *parse(const char *field, const char *name, const char *value)
-{
-    Elbv2__RuleCondition *made = condition(field);
-
-    if (strcmp(field, "http-header") == 0) {
-        made->http_header_config =
-            MAKE(Elbv2__HttpHeaderConditionConfig, elbv2__http_header_condition_config);
-        made->http_header_config->http_header_name = mem_string(name);
-        APPEND(made->http_header_config, values, mem_string(value));
-    } else if (strcmp(field, "query-string") == 0) {
-        Elbv2__QueryStringKeyValuePair *pair =
-            MAKE(Elbv2__QueryStringKeyValuePair, elbv2__query_string_key_value_pair);
-
-        made->query_string_config =
-            MAKE(Elbv2__QueryStringConditionConfig, elbv2__query_string_condition_config);
-        pair->key = mem_string(name);
-        pair->value = mem_string(value);
-        APPEND(made->query_string_config, values, pair);
-    } else if (strcmp(field, "source-ip") == 0) {
-        made->source_ip_config =
-            MAKE(Elbv2__SourceIpConditionConfig, elbv2__source_ip_condition_config);
-        APPEND(made->source_ip_config, values, mem_string(value));
-    } else {
-        APPEND(made, values, mem_string(value));
-    }
-    return made;
-}
-
-/* Takes both. */
-static Balancer__Rule *add_rule(Balancer__Listener *to, Elbv2__RuleCondition *condition,
-                                Elbv2__Action *action)
-{
-    Balancer__Rule *rule = MAKE(Balancer__Rule, balancer__rule);
-
-    APPEND(rule, conditions, condition);
-    APPEND(rule, actions, action);
-    APPEND(to, rules, rule);
-    return rule;
-}
 
 static void serve(uint64_t version, Balancer__Configuration *made)
 {
@@ -637,6 +589,78 @@ TEST(attributes_of_listeners_do_what_they_say)
     }
 }
 
+static const struct {
+    const char *is_preserved;
+    unsigned port;
+    const char *sent, *got;
+} hosts[] = {
+    {"false", 80, "a.example:80", "a.example"},
+    {"false", 443, "[::1]:8443", "[::1]"},
+    {"false", PORT, "a.example", "a.example:8080"},
+    {"false", PORT + 1, "a.example:9", "a.example:9"},
+    {"false", PORT + 2, "[::1]", "[::1]:8082"},
+    {"true", PORT + 3, "a.example", "a.example"},
+};
+
+TEST(the_port_in_host_fits_the_listener_unless_host_is_preserved)
+{
+    Balancer__Configuration *made = configuration();
+    Balancer__TargetGroup *group = add_group(made, 1);
+
+    add_target(group, 1, ONE);
+    for (size_t i = 0; i < ROWS(hosts); i++)
+        set(add_listener(made, i + 1, hosts[i].port, forward(group)),
+            "routing.http.preserve_host_header.enabled", hosts[i].is_preserved);
+    serve(1, made);
+    until_answers(PORT, ONE);
+    for (size_t i = 0; i < ROWS(hosts); i++) {
+        scope(text_free) char *line = mem_format("\r\nhost: %s\r\n", hosts[i].got);
+
+        ask_with(hosts[i].port, mem_format("GET / HTTP/1.0\r\nHost: %s\r\n\r\n", hosts[i].sent));
+        ck_assert_msg(strstr(one.last, line), "%s: %s", hosts[i].sent, one.last);
+    }
+}
+
+TEST(a_listener_names_itself_as_the_server_unless_the_target_does)
+{
+    Balancer__Configuration *made = with_target();
+
+    set(made->listeners[0], "routing.http.response.server.enabled", "true");
+    set(add_listener(made, 4, PORT + 1, forward(made->groups[0])),
+        "routing.http.response.server.enabled", "false");
+    serve(1, made);
+    until_answers(PORT, ONE);
+    ck_assert_ptr_nonnull(strstr(ask(PORT, "/"), "\r\nserver: awselb/2.0\r\n"));
+    ck_assert_ptr_null(strstr(ask(PORT + 1, "/"), "\r\nserver:"));
+    one.headers = "Server: mine\r\n";
+    ck_assert_ptr_null(strstr(ask(PORT, "/"), "awselb"));
+    ck_assert_ptr_nonnull(strstr(ask(PORT + 1, "/"), "\r\nserver: mine\r\n"));
+}
+
+TEST(a_target_that_is_silent_for_the_idle_timeout_is_given_up)
+{
+    Balancer__Configuration *made = with_target();
+
+    set(made->listeners[0], "idle_timeout.timeout_seconds", "1");
+    serve(1, made);
+    loop_until(count_healthy(node) == 1);
+    one.holds = true;
+    until_says(PORT, "HTTP/1.1 504");
+    one.holds = false;
+}
+
+static const char *const added[] = {
+    "strict_transport_security",
+    "access_control_allow_origin",
+    "access_control_allow_methods",
+    "access_control_allow_headers",
+    "access_control_allow_credentials",
+    "access_control_expose_headers",
+    "access_control_max_age",
+    "x_content_type_options",
+    "x_frame_options",
+};
+
 TEST(answers_have_the_headers_that_a_listener_adds)
 {
     Balancer__Configuration *made = configuration();
@@ -645,7 +669,19 @@ TEST(answers_have_the_headers_that_a_listener_adds)
     set(listener, "routing.http.response.content_security_policy.header_value",
         "default-src 'self'; x \"%[src]\" $HOME #\\");
     set(listener, "client_keep_alive.seconds", "1");
+    for (size_t i = 0; i < ROWS(added); i++) {
+        scope(text_free) char *key = mem_format("routing.http.response.%s.header_value", added[i]);
+
+        set(listener, key, "on");
+    }
     serve(1, made);
+    for (size_t i = 0; i < ROWS(added); i++) {
+        scope(text_free) char *line = mem_format("\r\n%s: on\r\n", added[i]);
+
+        for (char *at = line; (at = strchr(at, '_'));)
+            *at = '-';
+        ck_assert_msg(strstr(ask(PORT, "/"), line), "%s", line);
+    }
     ck_assert_ptr_nonnull(strstr(ask(PORT, "/"),
                                  "\r\ncontent-security-policy: default-src 'self'; x "
                                  "\"%[src]\" $HOME #\\\r\n"));
@@ -673,38 +709,71 @@ TEST(a_client_s_connection_ends_at_its_age)
     client_close(&client);
 }
 
-static void serve_group_with(uint64_t version, const char *protocol, const char *key,
-                             const char *value)
+/* ONE, and TWO if `has_two`. */
+static Balancer__Configuration *with_setting(const char *protocol, const char *key,
+                                             const char *value, bool has_two)
 {
     Balancer__Configuration *made = configuration();
     Balancer__TargetGroup *group = add_group(made, 1);
-    Balancer__Listener *listener = add_listener(made, 3, PORT, forward(group));
 
-    free(group->protocol);
-    free(listener->protocol);
-    group->protocol = mem_string(protocol);
-    listener->protocol = mem_string(protocol);
+    message_set_text(&group->protocol, mem_string(protocol));
+    message_set_text(&add_listener(made, 3, PORT, forward(group))->protocol, mem_string(protocol));
     add_target(group, 1, ONE);
+    if (has_two)
+        add_target(group, 2, TWO);
     APPEND(group, attributes, attribute(key, value));
-    serve(version, made);
+    return made;
 }
 
+/* How often two requests in a row go to the same target. */
+static unsigned count_repeats(unsigned of)
+{
+    unsigned count = 0, last = who_answers(PORT);
+
+    for (unsigned i = 0; i < of; i++) {
+        unsigned who = who_answers(PORT);
+
+        count += who == last;
+        last = who;
+    }
+    return count;
+}
+
+/* Of 100 requests, while one target has a WebSocket. */
 static const struct {
     const char *protocol, *key, *value;
-} settings[] = {
-    {"HTTP", "load_balancing.algorithm.type", "least_outstanding_requests"},
-    {"HTTP", "load_balancing.algorithm.type", "weighted_random"},
-    {"HTTP", "slow_start.duration_seconds", "30"},
-    {"HTTP", "deregistration_delay.timeout_seconds", "0"},
-    {"TCP", "stickiness.enabled", "true"},
+    unsigned least, most;
+} choices[] = {
+    {"HTTP", "load_balancing.algorithm.type", "round_robin", 0, 0},
+    {"HTTP", "load_balancing.algorithm.type", "weighted_random", 10, 90},
+    {"HTTP", "load_balancing.algorithm.type", "least_outstanding_requests", 50, 100},
+    {"TCP", "stickiness.enabled", "false", 0, 0},
+    {"TCP", "stickiness.enabled", "true", 100, 100},
 };
 
-TEST(haproxy_takes_each_setting_of_a_group)
+TEST(targets_are_chosen_as_the_attributes_say, .rows = ROWS(choices))
 {
-    for (size_t i = 0; i < ROWS(settings); i++) {
-        serve_group_with(i + 1, settings[i].protocol, settings[i].key, settings[i].value);
-        until_answers(PORT, ONE);
-    }
+    struct client busy;
+    unsigned repeats;
+
+    serve(1, with_setting(choices[_i].protocol, choices[_i].key, choices[_i].value, true));
+    loop_until(count_healthy(node) == 2);
+    client_upgrade(&busy, PORT);
+    repeats = count_repeats(100);
+    ck_assert_uint_ge(repeats, choices[_i].least);
+    ck_assert_uint_le(repeats, choices[_i].most);
+    client_close(&busy);
+}
+
+/* ONE is there when HAProxy is reloaded for the attribute, so only TWO starts slowly. */
+TEST(a_new_target_starts_slowly)
+{
+    serve(1, with_setting("HTTP", "slow_start.duration_seconds", "0", false));
+    until_answers(PORT, ONE);
+    serve(2, with_setting("HTTP", "slow_start.duration_seconds", "900", false));
+    serve(3, with_setting("HTTP", "slow_start.duration_seconds", "900", true));
+    loop_until(count_healthy(node) == 2);
+    ck_assert_uint_gt(count_first(60), 40);
 }
 
 TEST(codes_say_whether_there_is_a_target_that_answers)

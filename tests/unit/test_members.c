@@ -19,6 +19,8 @@
 #include "proto/codec/printed.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
+#include "proto/level/level.h"
+#include "server/api/elbv2/attributes.h"
 #include "server/manager/http/http_internal.h"
 #include "tests/unit/cases.h"
 
@@ -377,10 +379,43 @@ static void check_member(const struct part_of *member)
     effect->used = true;
 }
 
+static void check_attribute(enum attribute_of of, const char *key)
+{
+    if (attribute_check(of, key, "other", levels_known.highest) == ATTRIBUTE_IS_UNSUPPORTED)
+        return;
+    for (size_t i = 0; i < effect_count; i++) {
+        if (strcmp(effects[i].operation, "attribute") == 0 &&
+            fnmatch(effects[i].member, key, 0) == 0) {
+            effects[i].used = true;
+            return;
+        }
+    }
+    buffer_append_format(
+        &complaints, "\nattribute %s is taken: effects.txt does not say which test sees its effect",
+        key);
+}
+
+/* Those of Elastic Load Balancing, which are members in all but their form. */
+static void check_attributes(void)
+{
+    for (enum attribute_of of = OF_APPLICATION; of <= OF_TLS_LISTENER; of++) {
+        Elbv2__Attribute **all = NULL;
+        size_t count = 0;
+
+        attributes_append(of, NULL, 0, &all, &count);
+        for (size_t i = 0; i < count; i++) {
+            check_attribute(of, all[i]->key);
+            elbv2__attribute__free_unpacked(all[i], NULL);
+        }
+        free(all);
+    }
+}
+
 TEST(each_member_is_honoured_or_refused_by_name)
 {
     effects_read();
     each_member(check_member);
+    check_attributes();
     for (size_t i = 0; i < effect_count; i++)
         if (!effects[i].used)
             buffer_append_format(&complaints, "\neffects.txt: %s %s is refused, or not there",

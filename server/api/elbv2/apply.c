@@ -94,6 +94,10 @@ uint64_t new_balancing_seq(const struct apply *a)
 
 /* Terraform leaves out the load balancer's attributes that are refused in these words, and asks
  * again. */
+#define WHY_NO_CLIENT_IP                                                                           \
+    ": nodes connect to targets from their own address. proxy_protocol_v2.enabled passes on the "  \
+    "client's"
+
 static int attribute_refuse(struct apply *a, enum attribute_outcome outcome, const char *what,
                             const Elbv2__Attribute *asked)
 {
@@ -105,8 +109,9 @@ static int attribute_refuse(struct apply *a, enum attribute_outcome outcome, con
     if (outcome == ATTRIBUTE_IS_UNSUPPORTED)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "%s attribute key '%.100s' is not supported by Cais with the value "
-                            "'%.100s'",
-                            what, key, value);
+                            "'%.100s'%s",
+                            what, key, value,
+                            strcmp(key, PRESERVE_CLIENT_IP) == 0 ? WHY_NO_CLIENT_IP : "");
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                         "%s attribute %.100s cannot have the value '%.100s'", what, key, value);
 }

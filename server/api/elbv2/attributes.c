@@ -113,7 +113,7 @@ static const struct row of_network_group[] = {
     {"deregistration_delay.connection_termination.enabled", OFF, SWITCH, 0, 0, NULL},
     {"stickiness.enabled", OFF, SWITCH, 0, 0, NULL},
     {"stickiness.type", "source_ip", CHOICE, 0, 0, "source_ip"},
-    {"preserve_client_ip.enabled", OFF, AS_IT_IS, 0, 0, NULL},
+    {PRESERVE_CLIENT_IP, OFF, AS_IT_IS, 0, 0, NULL},
     {"proxy_protocol_v2.enabled", OFF, SWITCH, 0, 0, NULL},
     {"load_balancing.cross_zone.enabled", "use_load_balancer_configuration", CHOICE, 0, 0,
      "use_load_balancer_configuration true false"},

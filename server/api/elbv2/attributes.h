@@ -23,6 +23,7 @@ enum attribute_of {
 };
 
 #define DEREGISTRATION_DELAY "deregistration_delay.timeout_seconds"
+#define PRESERVE_CLIENT_IP   "preserve_client_ip.enabled"
 #define ACCESS_LOGS_ENABLED  "access_logs.s3.enabled"
 #define ACCESS_LOGS_BUCKET   "access_logs.s3.bucket"
 #define ACCESS_LOGS_PREFIX   "access_logs.s3.prefix"

@@ -136,6 +136,19 @@ static void append_request_headers(struct buffer *out, const Balancer__Listener 
                  "    http-request set-header X-Amzn-Tls-Cipher-Suite %[ssl_fc_cipher]\n");
 }
 
+/* Unless it is preserved, Host has no port at the usual ones, and always one at the others. */
+static void append_host(struct buffer *out, const Balancer__Listener *listener)
+{
+    if (!SETTING_IS(listener, "routing.http.preserve_host_header.enabled", "false"))
+        return;
+    buffer_append_text(out, "    acl has_port req.fhdr(host) -m reg :[0-9]+\\\\z\n");
+    if (listener->port == 80 || listener->port == 443)
+        buffer_append_text(out, "    http-request replace-header Host ^(.*): \\1 if has_port\n");
+    else
+        buffer_append_format(out, "    http-request replace-header Host (.+) \\1:%u if !has_port\n",
+                             listener->port);
+}
+
 static void append_response_headers(struct buffer *out, const Balancer__Listener *listener)
 {
     static const struct {
@@ -153,8 +166,9 @@ static void append_response_headers(struct buffer *out, const Balancer__Listener
         {"x_frame_options", "X-Frame-Options"},
     };
 
-    if (SETTING_IS(listener, "routing.http.response.server.enabled", "false"))
-        buffer_append_text(out, "    http-after-response del-header Server\n");
+    if (SETTING_IS(listener, "routing.http.response.server.enabled", "true"))
+        buffer_append_text(out, "    http-after-response add-header Server awselb/2.0 "
+                                "if !{ res.fhdr(server) -m found }\n");
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
         scope(text_free) char *key =
             mem_format("routing.http.response.%s.header_value", known[i].key);
@@ -263,6 +277,7 @@ static void append_http(struct buffer *out, const struct proxy_file *file,
         append_actions(out, file, listener, actions_append_note);
     append_pick(out, file, listener, "http-request");
     append_actions(out, file, listener, actions_append_answer);
+    append_host(out, listener);
     append_response_headers(out, listener);
 }
 
