@@ -112,6 +112,44 @@ def test_its_name_stands_for_the_nodes_that_live(lab, address):
     wait_until("and serves", lambda: all(harness.fetch((host, address[1])) for host in all_of_them))
 
 
+def test_a_network_load_balancer_fails_no_connection_while_zones_get_and_lose_tasks(lab, address):
+    """Clients call all nodes, as those do that have cached the name. Its metrics are measured meanwhile."""
+    elb, ecs, port = lab.client(service="elbv2"), lab.client(), 8200
+    model = elb.describe_target_groups(Names=["hello"])["TargetGroups"][0]
+    balancer = elb.create_load_balancer(Name="flows", Type="network")["LoadBalancers"][0]
+    group = elb.create_target_group(Name="flows", Protocol="TCP", Port=80, TargetType=model["TargetType"])["TargetGroups"][0]["TargetGroupArn"]
+    elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="TCP", Port=port,
+                        DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+
+    def resolved(count):
+        hosts = harness.resolve(balancer["DNSName"], lab.managers()[lab.leader()]["api"])
+        return len(hosts) == count and hosts
+
+    hosts = wait_until("all zones are in DNS, as none has a target", lambda: resolved(3))
+    hello = lab.service("hello")
+    ecs.create_service(serviceName="flows", taskDefinition=hello["taskDefinition"], desiredCount=1,
+                       loadBalancers=[{**hello["loadBalancers"][0], "targetGroupArn": group}])
+
+    def settle(count):
+        wait_until(f"{count} targets are healthy, and no other is left", lambda: ["healthy"] * count == [
+            each["TargetHealth"]["State"] for each in elb.describe_target_health(TargetGroupArn=group)["TargetHealthDescriptions"]])
+        wait_until("only their zones are in DNS", lambda: resolved(count))
+
+    settle(1)
+    wait_until("all nodes serve", lambda: all(harness.fetch((host, port)) for host in hosts))
+    with Traffic(*((host, port) for host in hosts), sockets=0, kept=0) as traffic:
+        for count in (3, 1):
+            ecs.update_service(service="flows", desiredCount=count)
+            settle(count)
+            traffic.wait_for(50)
+    assert traffic.failures == [], f"{len(traffic.failures)} of {traffic.answered} failed"
+
+    metrics = lab.client(service="cloudwatch")
+    wait_until("it is measured", lambda: {each["MetricName"] for each in metrics.list_metrics(Namespace="AWS/NetworkELB")["Metrics"]} ==
+               {"HealthyHostCount", "UnHealthyHostCount", "NewFlowCount", "ActiveFlowCount", "ProcessedBytes"})
+    ecs.delete_service(service="flows", force=True)
+
+
 def haproxies(lab):
     """Process ids of HAProxy's masters and workers in this lab."""
     found = harness.processes_naming(f"-f {lab.directory}")

@@ -1,7 +1,7 @@
 /*
  * One look at clusters, services and load balancers, for CloudWatch's metrics AWS/ECS,
- * ECS/ContainerInsights and AWS/ApplicationELB: what the tables have, and what workers and nodes
- * have reported to the leader.
+ * ECS/ContainerInsights, AWS/ApplicationELB and AWS/NetworkELB: what the tables have, and what
+ * workers and nodes have reported to the leader.
  */
 #pragma once
 

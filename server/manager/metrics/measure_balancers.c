@@ -12,7 +12,8 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/metrics/measure.h"
 
-#define SPACE "AWS/ApplicationELB"
+#define APPLICATION "AWS/ApplicationELB"
+#define NETWORK     "AWS/NetworkELB"
 
 struct measured_group {
     uint64_t seq;
@@ -28,6 +29,11 @@ struct look {
     Balancer__Measurements *measurements; /* Of all nodes, since the last look. */
     Balancer__Measurements *targets; /* Connections to targets, as "groups" by load balancer. */
 };
+
+static bool is_network(const State__LoadBalancer *balancer)
+{
+    return attributes_of_balancer(balancer->spec->type) == OF_NETWORK;
+}
 
 /* ---- target groups */
 
@@ -85,8 +91,6 @@ static void note_traffic(struct look *look, const struct measured_name *name,
     count(look, name, "TargetConnectionErrorCount", sums->connection_errors);
     for (size_t i = 0; i < TRAFFIC_CLASSES; i++)
         count(look, name, answers[i], sums->answers[i]);
-    note(look, name, "HealthyHostCount", (double)targets->healthy);
-    note(look, name, "UnHealthyHostCount", (double)targets->unhealthy);
     each.metric = "RequestCountPerTarget";
     each.unit = "Count";
     if (targets->healthy > 0)
@@ -122,7 +126,7 @@ static int each_group(void *context, const State__TargetGroup *record)
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(text_free) char *balancer_name = NULL, *group_name = NULL;
     const Balancer__Measurement *group = measurements_group(look->measurements, record->seq);
-    struct measured_name name = {.space = SPACE, .dimensions = {{"LoadBalancer"}, {"TargetGroup"}}};
+    struct measured_name name = {.dimensions = {{"LoadBalancer"}, {"TargetGroup"}}};
     struct target_counts targets;
     struct traffic_sums sums;
     int r = record->load_balancer_seq
@@ -139,6 +143,11 @@ static int each_group(void *context, const State__TargetGroup *record)
     group_name = target_group_path(record);
     name.dimensions[0][1] = balancer_name;
     name.dimensions[1][1] = group_name;
+    name.space = is_network(balancer) ? NETWORK : APPLICATION;
+    note(look, &name, "HealthyHostCount", (double)targets.healthy);
+    note(look, &name, "UnHealthyHostCount", (double)targets.unhealthy);
+    if (is_network(balancer))
+        return WALK_ON;
     note_traffic(look, &name, &sums, &targets);
     note_times(look, &name, group);
     add_connections(measurements_group(look->targets, balancer->seq), group);
@@ -166,7 +175,24 @@ static int each_listener(void *context, const State__Listener *record)
     return WALK_ON;
 }
 
-static void note_balancer(struct look *look, const char *path, const struct listeners *sum)
+static void note_connections(struct look *look, const State__LoadBalancer *balancer,
+                             const char *path, const struct listeners *sum)
+{
+    bool has_flows = is_network(balancer);
+    struct measured_name name = {.space = has_flows ? NETWORK : APPLICATION,
+                                 .metric = has_flows ? "NewFlowCount" : "NewConnectionCount",
+                                 .unit = "Count",
+                                 .dimensions = {{"LoadBalancer", path}}};
+
+    measured_count(look->measured, &name, (double)sum->connections.new_connections);
+    note(look, &name, has_flows ? "ActiveFlowCount" : "ActiveConnectionCount",
+         (double)sum->connections.open_connections);
+    name.metric = "ProcessedBytes";
+    name.unit = "Bytes";
+    measured_amount(look->measured, &name, (double)sum->bytes);
+}
+
+static void note_answers(struct look *look, const char *path, const struct listeners *sum)
 {
     static const char *const answers[OWN_ANSWERS] = {
         [OWN_3XX] = "HTTPCode_ELB_3XX_Count", [OWN_4XX] = "HTTPCode_ELB_4XX_Count",
@@ -174,18 +200,12 @@ static void note_balancer(struct look *look, const char *path, const struct list
         [OWN_502] = "HTTPCode_ELB_502_Count", [OWN_503] = "HTTPCode_ELB_503_Count",
         [OWN_504] = "HTTPCode_ELB_504_Count"};
     struct measured_name name = {
-        .space = SPACE, .unit = "Count", .dimensions = {{"LoadBalancer", path}}};
+        .space = APPLICATION, .unit = "Count", .dimensions = {{"LoadBalancer", path}}};
 
     for (size_t i = 0; i < OWN_ANSWERS; i++) {
         name.metric = answers[i];
         measured_count(look->measured, &name, (double)sum->own_answers[i]);
     }
-    name.metric = "NewConnectionCount";
-    measured_count(look->measured, &name, (double)sum->connections.new_connections);
-    note(look, &name, "ActiveConnectionCount", (double)sum->connections.open_connections);
-    name.metric = "ProcessedBytes";
-    name.unit = "Bytes";
-    measured_amount(look->measured, &name, (double)sum->bytes);
 }
 
 static int each_balancer(void *context, const State__LoadBalancer *record)
@@ -193,16 +213,15 @@ static int each_balancer(void *context, const State__LoadBalancer *record)
     struct look *look = context;
     struct listeners sum = {.measurements = look->measurements};
     scope(text_free) char *path = NULL;
-    int r;
+    int r = table_listeners(look->txn, record->seq, each_listener, &sum);
 
-    if (attributes_of_balancer(record->spec->type) != OF_APPLICATION)
-        return WALK_ON;
-    r = table_listeners(look->txn, record->seq, each_listener, &sum);
     if (r < 0)
         return err_up(r);
     add_connections(&sum.connections, measurements_group(look->targets, record->seq));
     path = balancer_path(record);
-    note_balancer(look, path, &sum);
+    note_connections(look, record, path, &sum);
+    if (!is_network(record))
+        note_answers(look, path, &sum);
     return WALK_ON;
 }
 
