@@ -38,3 +38,17 @@ size_t utf8_length(const char *text)
     } while (len > 0);
     return (size_t)(at - (const unsigned char *)text);
 }
+
+size_t utf8_cut(const void *base, size_t len)
+{
+    const unsigned char *text = base;
+
+    for (size_t back = 1; back <= 3 && back <= len; back++) {
+        unsigned char byte = text[len - back];
+        size_t needed = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+
+        if ((byte & 0xc0) != 0x80)
+            return needed > back ? len - back : len;
+    }
+    return len;
+}

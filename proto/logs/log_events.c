@@ -5,6 +5,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "proto/base/utf8.h"
 
 enum { LOOKED_AT = 1024, STEPS = 100000 };
 
@@ -48,20 +49,58 @@ static void append_part(char letter, struct buffer *out)
 {
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
         if (parts[i].letter == letter)
-            buffer_append_text(out, parts[i].looks);
+            buffer_append_format(out, "(?:%s)", parts[i].looks);
     if (letter == '%')
         buffer_append_text(out, "%");
 }
 
+/* Whether this "[" has a part of a time before its "]", and so cannot mean a class. */
+static bool encloses_part(const char *bracket)
+{
+    const char *end = bracket + strcspn(bracket, "]");
+    const char *percent = strchr(bracket, '%');
+
+    return percent && percent + 1 < end;
+}
+
+/* Append the format with its parts expanded, and the rest as a regular expression or as text. */
+static void append_format(const char *format, bool is_text, struct buffer *out)
+{
+    for (const char *at = format; *at; at++) {
+        if (*at == '%' && at[1]) {
+            append_part(*++at, out);
+            continue;
+        }
+        if (is_text ? strchr("\\^$.|?*+()[]{}", *at) != NULL : *at == '[' && encloses_part(at))
+            buffer_append_text(out, "\\");
+        else if (*at == '\\' && at[1] && at[1] != '%')
+            buffer_append(out, at++, 1);
+        buffer_append(out, at, 1);
+    }
+}
+
+/* Whether it is well-formed, and does not find every line. */
+static bool is_useful(const char *begins)
+{
+    scope(pattern_free) struct pattern *pattern = NULL;
+    scope(text_free) char *problem = NULL;
+
+    return log_events_parse(begins, &pattern, &problem) == 0 && !log_event_begins(pattern, "", 0);
+}
+
+/* Docker reads the format as a regular expression. Lines that have it as plain text count too, as
+ * formats such as "[%d/%b/%Y]" are meant. */
 static char *pattern_of_time(const char *format)
 {
     scope(buffer_fini) struct buffer out = {0};
+    size_t text_len;
 
-    for (; *format; format++)
-        if (*format == '%' && format[1])
-            append_part(*++format, &out);
-        else
-            buffer_append_format(&out, strchr("\\^$.|?*+()[]{}", *format) ? "\\%c" : "%c", *format);
+    append_format(format, true, &out);
+    text_len = out.len;
+    buffer_append_text(&out, "|");
+    append_format(format, false, &out);
+    if (!is_useful(buffer_text(&out)))
+        out.len = text_len;
     return mem_string(buffer_text(&out));
 }
 
@@ -92,7 +131,7 @@ bool log_event_begins(const struct pattern *begins, const char *line, size_t len
 {
     char text[LOOKED_AT + 1];
 
-    len = len < LOOKED_AT ? len : LOOKED_AT;
+    len = len < LOOKED_AT ? len : utf8_cut(line, LOOKED_AT);
     memcpy(text, line, len);
     text[len] = '\0';
     return pattern_match(begins, text) == PATTERN_MATCHES;

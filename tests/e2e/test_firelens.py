@@ -71,7 +71,7 @@ class Task:
 def test_all_lines_reach_a_router_that_listens_only_after_their_container_has_ended(lab, tmp_path):
     lab.client(service="secretsmanager").create_secret(Name="collector", SecretString="hush-hush")
     script = f"""echo wrong >&2; i=0; while [ $i -lt 3000 ]; do echo line $i; i=$((i + 1)); done; echo
-                 printf '%{PIECE}s\\n' full; printf '%{2 * PIECE + 4}s\\n' long; printf unfinished"""
+                 printf '%{PIECE}s\\n' full; printf '%{2 * PIECE - 1}s€long\\n' ''; printf unfinished"""
     began = time.time()
     task = Task(lab, tmp_path, script, {"options": {"Name": "http"}, "secretOptions": [{"name": "token", "valueFrom": "collector"}]},
                 router={"user": "www", "readonlyRootFilesystem": True}, options={"config-file-type": "file", "config-file-value": "/extra.conf"})
@@ -89,7 +89,7 @@ def test_all_lines_reach_a_router_that_listens_only_after_their_container_has_en
     assert wrong == {"container_name": f"/ecs-{tmp_path.name}-1-app", "source": "stderr", "log": "wrong"}
     records = [message["record"] for message in messages if message["record"]["source"] == "stdout"]
     assert [record["log"] for record in records] == [
-        *(f"line {i}" for i in range(3000)), "", "full".rjust(PIECE), " " * PIECE, " " * PIECE, "long", "unfinished"]
+        *(f"line {i}" for i in range(3000)), "", "full".rjust(PIECE), " " * PIECE, " " * (PIECE - 1), "€long", "unfinished"]
     pieces = [record for record in records if record.get("partial_message") == "true"]
     assert [(piece["partial_ordinal"], piece["partial_last"]) for piece in pieces] == [("1", "false"), ("2", "false"), ("3", "true")]
     assert len({piece["partial_id"] for piece in pieces}) == 1

@@ -1,3 +1,4 @@
+#include "proto/base/mem.h"
 #include "server/worker/logs/log_journal.h"
 #include "tests/unit/cases.h"
 
@@ -60,6 +61,18 @@ TEST(each_line_is_an_entry)
     ck_assert_int_eq(recv(journal, path, 0, MSG_DONTWAIT | MSG_TRUNC), -1);
     sink->close(sink);
     ck_assert_entry("three\n");
+}
+
+TEST(a_long_line_is_cut_between_characters)
+{
+    const struct log_source source = {"0123456789abcdef0123456789abcdef", "web", "stderr", false};
+    struct log_sink *sink = log_journal_open(path, &source);
+    scope(text_free) char *line = mem_format("%*s€\n", (16 << 10) - 1, "");
+
+    sink->write(sink, line, strlen(line));
+    ck_assert_int_gt(recv(journal, path, 0, MSG_DONTWAIT | MSG_TRUNC), 0);
+    ck_assert_entry("€\n");
+    sink->close(sink);
 }
 
 TEST(a_journal_that_does_not_read_holds_nobody_up_for_long)

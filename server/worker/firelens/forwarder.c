@@ -6,6 +6,7 @@
 
 #include "proto/base/endian.h"
 #include "proto/base/mem.h"
+#include "proto/base/utf8.h"
 
 /* First bytes of MessagePack's types. The first three have a count in their low bits. */
 enum {
@@ -90,6 +91,7 @@ static void add_piece(struct forwarder *self, bool is_last)
 {
     struct buffer *out = &self->message;
     bool is_partial = !is_last || self->piece_count > 0;
+    size_t len = is_last ? self->line.len : utf8_cut(self->line.base, self->line.len);
 
     if (self->piece_count++ == 0) {
         clock_gettime(CLOCK_REALTIME, &self->time);
@@ -102,11 +104,11 @@ static void add_piece(struct forwarder *self, bool is_last)
     pack_byte(out, PACK_MAP | (is_partial ? FIELDS + PARTIAL_FIELDS : FIELDS));
     buffer_append(out, self->fields.base, self->fields.len);
     pack_text(out, "log");
-    pack_bytes(out, self->line.base, self->line.len);
+    pack_bytes(out, self->line.base, len);
     if (is_partial)
         pack_partial(self, is_last);
     send_queue_add(self->queue, (struct bytes){out->base, out->len});
-    buffer_clear(&self->line);
+    buffer_consume(&self->line, len);
     if (is_last)
         self->piece_count = 0;
 }

@@ -8,6 +8,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "proto/base/utf8.h"
 #include "server/worker/clock.h"
 #include "server/worker/release.h"
 
@@ -49,11 +50,13 @@ static void send_entry(struct log_journal *self, const char *text, size_t len)
         self->again_ms = clock_steady_ms() + PAUSE_MS;
 }
 
-static void send_line(struct log_journal *self)
+/* Send so many bytes of the unfinished line. */
+static void send_line(struct log_journal *self, size_t len)
 {
-    if (self->line.len)
-        send_entry(self, (const char *)self->line.base, self->line.len);
-    self->line.len = 0;
+    if (len == 0)
+        return;
+    send_entry(self, (const char *)self->line.base, len);
+    buffer_consume(&self->line, len);
 }
 
 static void journal_write(struct log_sink *sink, const char *text, size_t len)
@@ -69,8 +72,10 @@ static void journal_write(struct log_sink *sink, const char *text, size_t len)
             end = NULL;
         }
         buffer_append(&self->line, text, piece);
-        if (end || self->line.len == LINE_BYTES)
-            send_line(self);
+        if (end)
+            send_line(self, self->line.len);
+        else if (self->line.len == LINE_BYTES)
+            send_line(self, utf8_cut(self->line.base, LINE_BYTES));
         piece += end != NULL;
         text += piece;
         len -= piece;
@@ -81,7 +86,7 @@ static void journal_close(struct log_sink *sink)
 {
     struct log_journal *self = (struct log_journal *)sink;
 
-    send_line(self);
+    send_line(self, self->line.len);
     buffer_fini(&self->line);
     file_close(self->socket);
     free(self->fields);

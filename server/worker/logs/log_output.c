@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/utf8.h"
 #include "proto/logs/log_events.h"
 #include "server/worker/logs/log_marks.h"
 
@@ -104,7 +105,7 @@ static void cut_events(struct log_output *output, bool is_last, uint64_t call_ms
         step = event_len(output->begins, text, is_last || text.len < log_reader_len(reader));
         if (step == 0)
             return;
-        step = step < LINE_BYTES ? step : LINE_BYTES;
+        step = step < LINE_BYTES ? step : utf8_cut(text.base, LINE_BYTES);
         len = ((const char *)text.base)[step - 1] == '\n' ? step - 1 : step;
         if (len > 0)
             add_line(container, time_of(output, step - 1, call_ms),
