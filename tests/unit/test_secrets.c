@@ -212,6 +212,28 @@ TEST(a_file_of_variables_is_lines)
     buffer_fini(&all);
 }
 
+static const char *const typed[][2] = {
+    {" \tA=1", "[A=1]"},
+    {"export  A=1", "[A=1]"},
+    {"\texport A = 1 ", "[A=1 ]"},
+    {"A= 1", "[A= 1]"},
+    {"export=1\nexport =2\nexported=3", "[export=1][export=2][exported=3]"},
+    {"  # A=1\n =2\nexport A", ""},
+    {"# old\rA=1\rB=2\r", "[A=1][B=2]"},
+    {"a name=1", "[a name=1]"},
+};
+
+TEST(a_file_of_variables_is_read_as_people_type_it, .rows = ROWS(typed))
+{
+    scope(buffer_fini) struct buffer all = {0};
+    struct secret_sources none = only(NULL);
+
+    keep("bucket/typed.env", typed[_i][0]);
+    ck_assert_ptr_null(
+        environment_file_read(&none, dir, "arn:aws:s3:::bucket/typed.env", collect, &all));
+    ck_assert_str_eq(buffer_text(&all), typed[_i][1]);
+}
+
 TEST(a_file_of_variables_may_come_from_windows)
 {
     struct secret_sources none = only(NULL);

@@ -225,15 +225,37 @@ static void drop_return(char *line)
         line[len - 1] = '\0';
 }
 
+/* Gives NAME=VALUE, or NULL for a comment or a line that sets nothing. Blanks and `export` before
+ * the name are dropped. So are blanks after it, and then those before the value. */
+static char *read_variable(const char *line)
+{
+    static const char blanks[] = " \t", export[] = "export";
+    const char *name = line + strspn(line, blanks), *equals = strchr(line, '='), *end = equals;
+    const char *value;
+
+    if (!equals || *name == '#' || name == equals)
+        return NULL;
+    while (strchr(blanks, end[-1]))
+        end--;
+    value = equals + 1 + (end < equals ? strspn(equals + 1, blanks) : 0);
+    if (strcspn(name, blanks) == strlen(export) && name + strlen(export) < end &&
+        strncmp(name, export, strlen(export)) == 0)
+        name += strlen(export) + strspn(name + strlen(export), blanks);
+    return mem_format("%.*s=%s", (int)(end - name), name, value);
+}
+
+/* In a text without any LF, lines end with CR. */
 static void read_lines(char *text, void (*each)(void *context, char *text), void *context)
 {
+    const char *line_end = strchr(text, '\n') ? "\n" : "\r";
     size_t len = strlen(text);
-    char *rest = text, *line;
+    char *rest = text, *line, *variable;
 
-    while ((line = strsep(&rest, "\n"))) {
+    while ((line = strsep(&rest, line_end))) {
         drop_return(line);
-        if (*line != '#' && strchr(line, '=') && *line != '=')
-            each(context, mem_string(line));
+        variable = read_variable(line);
+        if (variable)
+            each(context, variable);
     }
     explicit_bzero(text, len);
 }
