@@ -2,6 +2,7 @@
  * Validates the isolation of containers in a task definition: volumes, devices, limits,
  * capabilities. Workers with --runtime runc honour it (proto/task/task_requires.h).
  */
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "proto/arn/arn.h"
@@ -255,6 +256,37 @@ static void check_ulimits(struct check *check, const Ecs__ContainerDefinition *c
     }
 }
 
+/* ---- lines of /etc/hosts and /etc/resolv.conf */
+
+static void check_address(struct check *check, const char *member, const char *text)
+{
+    scope(text_free) char *unscoped = mem_format("%.*s", (int)strcspn(text, "%"), text);
+    struct in6_addr address;
+
+    if (inet_pton(AF_INET, text, &address) != 1 && inet_pton(AF_INET6, unscoped, &address) != 1)
+        check_client(check, "Invalid %s setting: '" QUOTED "' is not an IP address.", member, text);
+}
+
+static void check_host_name(struct check *check, const char *member, const char *text)
+{
+    if (!text || !*text || strpbrk(text, "\r\n"))
+        check_client(check, "Invalid %s setting. It should be a name.", member);
+}
+
+static void check_name_files(struct check *check, const Ecs__ContainerDefinition *container)
+{
+    for (size_t i = 0; i < container->n_extra_hosts; i++) {
+        const Ecs__HostEntry *entry = container->extra_hosts[i];
+
+        check_address(check, "extraHosts.ipAddress", entry->ip_address ? entry->ip_address : "");
+        check_host_name(check, "extraHosts.hostname", entry->hostname);
+    }
+    for (size_t i = 0; i < container->n_dns_servers; i++)
+        check_address(check, "dnsServers", container->dns_servers[i]);
+    for (size_t i = 0; i < container->n_dns_search_domains; i++)
+        check_host_name(check, "dnsSearchDomains", container->dns_search_domains[i]);
+}
+
 void check_isolated(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec,
                     const Ecs__ContainerDefinition *container)
 {
@@ -266,4 +298,5 @@ void check_isolated(struct check *check, const Ecs__RegisterTaskDefinitionReques
     check_security_options(check, container);
     check_system_controls(check, container);
     check_ulimits(check, container);
+    check_name_files(check, container);
 }
