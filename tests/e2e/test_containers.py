@@ -208,6 +208,12 @@ def test_a_limit_that_cannot_be_granted_is_named(tasks):
     assert f"nofile is above {resource.getrlimit(resource.RLIMIT_NOFILE)[1]}" in task.raw["containers"][0]["reason"]
 
 
+def test_a_volume_that_cannot_be_mounted_is_named(lab, image, tmp_path):
+    tasks = Tasks(lab, image, "none", volumes=[{"name": "users", "host": {"sourcePath": f"{tmp_path}/missing"}}])
+    task = tasks.wait(tasks.run("true", mountPoints=[{"sourceVolume": "users", "containerPath": "/etc/passwd"}]), "STOPPED")[0]
+    assert f"volume users ({tmp_path}/missing of the machine, which is made as a directory" in task.raw["containers"][0]["reason"]
+
+
 def test_a_deployment_runs_one_image(tasks, lab, tmp_path):
     """Its tag is moved while the service runs. What starts later has the image that the first task had; another deployment asks anew."""
     image = container_images.make_image(tmp_path / "live")

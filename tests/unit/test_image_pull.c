@@ -48,6 +48,16 @@ TEST(credentials_go_where_only_skopeo_sees_them)
     ck_assert_pstr_eq(input, "{\"auths\":{\"h:1\":{\"auth\":\"dXNlcjpwYXNz\"}}}");
 }
 
+TEST(zstd_in_a_docker_manifest_is_refused_with_the_way_out)
+{
+    scope(text_free) char *problem = NULL;
+    Oci__Image *image;
+
+    put_before_skopeo("echo 'unsupported docker v2s2 media type: tar.zstd' >&2; exit 1");
+    problem = world_acquire("h:1/a", TASK, &image);
+    ck_assert_ptr_nonnull(strstr(problem, "oci-mediatypes=true"));
+}
+
 /* What the registry says the first two times, and how often it is asked. */
 static const struct {
     const char *said;

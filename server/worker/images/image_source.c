@@ -202,6 +202,8 @@ static const struct {
      " shows a certificate that this worker does not trust; --insecure-registry HOST:PORT allows "
      "it"},
     {"no image found", "there is no ", " for this worker's processor"},
+    {"unsupported docker v2s2 media type", "the Docker manifest of ",
+     " has layers that only an OCI manifest may have: build it with oci-mediatypes=true"},
     {"Digest did not match", "a layer of ", " is damaged at its source"},
     {"", "failed to resolve ref ", ""},
 };

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/task/volume.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci_environment.h"
 #include "server/worker/oci/oci_json.h"
@@ -67,6 +68,45 @@ static char *last_words(const Supervise__Container *container)
     return said;
 }
 
+/* The mount point that a message of the runtime is about; NULL: none. crun drops the first slash.
+ */
+static const Ecs__MountPoint *find_mount_point(const Ecs__ContainerDefinition *definition,
+                                               const char *said)
+{
+    const Ecs__MountPoint *found = NULL;
+
+    for (size_t i = 0; i < definition->n_mount_points && strstr(said, "mount"); i++) {
+        const Ecs__MountPoint *point = definition->mount_points[i];
+
+        if (strstr(said, point->container_path + 1) &&
+            (!found || strlen(point->container_path) > strlen(found->container_path)))
+            found = point;
+    }
+    return found;
+}
+
+/* The runtime knows a volume of the machine by another path, or at least not by its name. Takes
+ * said, and gives. */
+static char *name_volume(const Supervise__Spec *spec, const Supervise__Container *container,
+                         char *said)
+{
+    scope(text_free) char *message = said;
+    const Ecs__MountPoint *point = find_mount_point(container->definition, message);
+
+    for (size_t i = 0; point && i < spec->definition->n_volumes; i++) {
+        const Ecs__Volume *volume = spec->definition->volumes[i];
+
+        if (volume_directory(volume) && strcmp(volume->name, point->source_volume) == 0)
+            return mem_format("volume %s (%s of the machine%s): %s", volume->name,
+                              volume_directory(volume),
+                              strcasestr(message, "not a directory")
+                                  ? ", which is made as a directory if it is missing"
+                                  : "",
+                              message);
+    }
+    return steal(message);
+}
+
 static char *read_pid(const char *path, pid_t *out_pid)
 {
     scope(stream_end) FILE *file = fopen(path, "re");
@@ -92,7 +132,8 @@ char *oci_started(const Supervise__Spec *spec, const Supervise__Container *conta
     if (code == 128 + SIGKILL)
         return mem_format("%s took too long, and was killed", spec->runtime);
     failed = last_words(container);
-    return failed ? failed : mem_format("%s failed without a word", spec->runtime);
+    return failed ? name_volume(spec, container, failed)
+                  : mem_format("%s failed without a word", spec->runtime);
 }
 
 /* ---- another process */
