@@ -35,11 +35,9 @@ static error_t take_word(struct parsing *parsing, char *text, struct argp_state 
     return 0;
 }
 
-/* Take all remaining arguments as words, behind a `--` if there is one. */
+/* Take all remaining arguments as words. */
 static error_t take_words(struct parsing *parsing, struct argp_state *state)
 {
-    if (state->next < state->argc && strcmp(state->argv[state->next], "--") == 0)
-        state->next++;
     while (state->next < state->argc)
         take_word(parsing, state->argv[state->next++], state);
     return 0;
@@ -58,7 +56,7 @@ static error_t parse(int key, char *text, struct argp_state *state)
 
     if (key == ARGP_KEY_ARG) {
         take_word(parsing, text, state);
-        return arguments->in_order ? take_words(parsing, state) : 0;
+        return arguments->in_order && parsing->count > 1 ? take_words(parsing, state) : 0;
     }
     if (key == SETTINGS_KEY) {
         if (settings_choose(text) < 0)

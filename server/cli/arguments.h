@@ -29,7 +29,7 @@ struct arguments {
     const char **words; /* Receives the words; has room for `most`. */
     size_t least, most;
     const char *const *questions; /* The error for each missing word: "which file?". */
-    bool in_order;                /* All that follows the first word is a word, even with dashes. */
+    bool in_order; /* All that follows the second word is a word, even with dashes. */
 };
 
 enum { ARGUMENTS_FLAGS = 16 };

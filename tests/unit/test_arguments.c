@@ -72,18 +72,27 @@ TEST(nothing_but_what_is_needed_is_enough)
     ck_assert(!json && !dir && url_count == 0);
 }
 
-TEST(a_command_behind_the_first_word_is_left_alone)
+static char *commands[][6] = {
+    {"cais do", "-j", "task", "--", "-d", "x"},
+    {"cais do", "task", "-j", "--", "-d", "x"},
+    {"cais do", "task", "-j", "ls", "-d", NULL},
+    {"cais do", "-j", "task", "ls", "--", NULL},
+};
+
+TEST(flags_may_follow_the_first_word_and_the_command_is_left_alone, .rows = ROWS(commands))
 {
     struct arguments command = arguments;
-    char *given[] = {"cais do", "-j", "task", "--", "-d", "x"};
+    char **given = commands[_i];
+    int count = given[5] ? 6 : 5;
+    const char *program = given[count - 2], *argument = given[count - 1];
 
     command.in_order = true;
     command.most = WORDS;
-    ck_assert_uint_eq(arguments_parse(6, given, &command), 2 + 1);
+    ck_assert_uint_eq(arguments_parse(count, given, &command), 2 + 1);
     ck_assert(json && !dir);
     ck_assert_str_eq(words[0], "task");
-    ck_assert_str_eq(words[1], "-d");
-    ck_assert_str_eq(words[2], "x");
+    ck_assert_str_eq(words[1], program);
+    ck_assert_str_eq(words[2], argument);
 }
 
 static const struct {
