@@ -18,12 +18,13 @@
 #include "server/worker/check.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/public/public_settings.h"
+#include "server/worker/network/public/sysctl.h"
 #include "server/worker/release.h"
 #include "server/worker/users/task_users.h"
 #include "server/worker/worker.h"
 #include "server/worker/worker_options.h"
 
-enum { LOCK_TRIES = 40, LOCK_AGAIN_MS = 25 };
+enum { LOCK_TRIES = 40, LOCK_AGAIN_MS = 25, NEIGHBOURS = 16384 };
 
 struct run {
     uv_loop_t loop;
@@ -119,6 +120,22 @@ static int open_patiently(uv_loop_t *loop, const struct worker_config *config, s
     return r;
 }
 
+/* The kernel has one table of neighbours for all network namespaces, by default of 1,024 entries.
+ * Each task takes two, and one more for each task of the machine that it talks to. */
+static void enlarge_neighbour_tables(void)
+{
+    static const char *const tables[] = {"ipv4/neigh", "ipv6/neigh"};
+    int r = 0;
+
+    for (size_t i = 0; i < sizeof tables / sizeof *tables && r == 0; i++) {
+        r = sysctl_raise(tables[i], "default", "gc_thresh3", NEIGHBOURS);
+        if (r == 0)
+            r = sysctl_raise(tables[i], "default", "gc_thresh2", NEIGHBOURS / 2);
+    }
+    if (r < 0)
+        log_warning("network.few_neighbours error=\"%s\"", strerror(-r));
+}
+
 static int run_worker(const struct worker_options *options, const struct worker_config *config)
 {
     struct run run;
@@ -130,6 +147,8 @@ static int run_worker(const struct worker_options *options, const struct worker_
         r = uv_loop_init(&run.loop);
     if (r < 0)
         return complain(options, config->encryption, r);
+    if (options->oci)
+        enlarge_neighbour_tables();
     r = open_patiently(&run.loop, config, &run.worker);
     if (r == 0) {
         listen_to(&run, &run.terminate, SIGTERM);

@@ -1,4 +1,5 @@
 /* Networks of tasks: who reaches whom. */
+#include "server/worker/network/public/sysctl.h"
 #include "tests/unit/net_world.h"
 
 TEST(tasks_are_reached_from_outside_and_reach_out)
@@ -262,6 +263,8 @@ TEST(a_task_does_not_reach_what_it_is_kept_from)
     let_go(elsewhere);
 }
 
+#define FORWARD "chain forward {\n type filter hook forward priority 10; policy accept;\n"
+
 static const struct {
     const char *rules;
     const char *firewall; /* NULL: nothing is in the way. */
@@ -273,6 +276,11 @@ static const struct {
     {"table ip filter {\n chain forward {\n type filter hook forward priority 0; policy drop;\n"
      "iifname \"cais*\" accept\n}\n}",
      NULL},
+    {"table inet firewalld {\n" FORWARD "reject with icmpx admin-prohibited\n}\n}",
+     "inet firewalld"},
+    {"table ip f {\n" FORWARD "counter drop\n}\n}", "ip f"},
+    {"table inet firewalld {\n" FORWARD "ip saddr 10.64.0.0/10 accept\n reject\n}\n}", NULL},
+    {"table inet f {\n" FORWARD "ct state invalid drop\n}\n chain other {\n drop\n}\n}", NULL},
     {"table inet f {\n chain input {\n type filter hook input priority 0; policy drop;\n}\n}",
      NULL},
 };
@@ -289,6 +297,14 @@ TEST(a_firewall_in_the_way_is_named, .rows = ROWS(firewalls))
         ck_assert_pstr_eq(found, firewalls[_i].firewall);
     else
         ck_assert_ptr_null(found);
+}
+
+TEST(a_setting_is_raised_and_never_lowered)
+{
+    ck_assert_int_eq(sysctl_raise("ipv4/neigh", "lo", "gc_stale_time", 1000), 0);
+    ck_assert_int_eq(sysctl_raise("ipv4/neigh", "lo", "gc_stale_time", 999), 0);
+    ck_assert(sysctl_is("ipv4/neigh", "lo", "gc_stale_time", 1000));
+    ck_assert_int_eq(sysctl_raise("ipv4/neigh", "absent", "gc_stale_time", 1), 0);
 }
 
 /* The machine's /etc/resolv.conf, as this test's process sees it. */

@@ -1,5 +1,6 @@
 /* Finds other firewalls on this machine that block tasks. */
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/bytes.h"
@@ -16,17 +17,33 @@ enum {
 /* A table in nft's output, where it ends with a brace at the start of a line. */
 struct table {
     const char *name; /* "ip filter", up to the next space. */
+    bool in_forward;  /* The present chain has the hook forward. */
     bool drops;
     bool knows_us;
 };
+
+/* Whether a rule refuses all packets, as the last one of firewalld's chains does. */
+static bool refuses_all(const char *line)
+{
+    int counter_len = 0;
+
+    (void)sscanf(line, " counter packets %*s bytes %*s%n", &counter_len);
+    line += counter_len;
+    line += strspn(line, " \t");
+    return !strncmp(line, "reject", strlen("reject")) || !strncmp(line, "drop", strlen("drop"));
+}
 
 static void read_line(struct table *table, const char *line)
 {
     if (!strncmp(line, "table ", 6))
         *table = (struct table){.name = line + 6};
-    if (strstr(line, "hook forward") && strstr(line, "policy drop"))
+    if (strstr(line, "hook forward"))
+        table->in_forward = true;
+    if (!strcmp(line, "\t}"))
+        table->in_forward = false;
+    if (table->in_forward && (strstr(line, "policy drop") || refuses_all(line)))
         table->drops = true;
-    if (strstr(line, "cais"))
+    if (strstr(line, "cais") || strstr(line, "10.64.0.0/10"))
         table->knows_us = true;
 }
 

@@ -15,12 +15,22 @@ static int open_setting(const char *group, const char *device, const char *name,
     return open(path, flags | O_CLOEXEC);
 }
 
-bool sysctl_is(const char *group, const char *device, const char *name, int value)
+static bool read_setting(const char *group, const char *device, const char *name, long *out)
 {
     scope(file_close) int fd = open_setting(group, device, name, O_RDONLY);
     char text[16] = {0};
 
-    return fd >= 0 && read(fd, text, sizeof text - 1) > 0 && strtol(text, NULL, 10) == value;
+    if (fd < 0 || read(fd, text, sizeof text - 1) <= 0)
+        return false;
+    *out = strtol(text, NULL, 10);
+    return true;
+}
+
+bool sysctl_is(const char *group, const char *device, const char *name, int value)
+{
+    long now;
+
+    return read_setting(group, device, name, &now) && now == value;
 }
 
 int sysctl_set(const char *group, const char *device, const char *name, int value)
@@ -33,4 +43,13 @@ int sysctl_set(const char *group, const char *device, const char *name, int valu
     if (fd < 0)
         return errno == ENOENT ? 0 : err_new(-errno);
     return dprintf(fd, "%d", value) < 0 ? err_new(-errno) : 0;
+}
+
+int sysctl_raise(const char *group, const char *device, const char *name, int least)
+{
+    long now;
+
+    if (!read_setting(group, device, name, &now) || now >= least)
+        return 0;
+    return err_up(sysctl_set(group, device, name, least));
 }

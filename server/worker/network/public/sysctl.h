@@ -13,3 +13,6 @@ bool sysctl_is(const char *group, const char *device, const char *name, int valu
  * any interface is made or removed. Fine if there is no such setting, as in a kernel without
  * IPv6. */
 int sysctl_set(const char *group, const char *device, const char *name, int value);
+
+/* As sysctl_set(), but a greater value stays. */
+int sysctl_raise(const char *group, const char *device, const char *name, int least);
