@@ -5,7 +5,7 @@ import harness
 from harness import wait_until
 
 PROGRAM = ("/usr/bin/python3", "-B", harness.ROOT / "tests" / "e2e" / "visited.py")
-DRAIN_S = 6  # WebSockets keep a task for so long.
+DRAIN_S = min(harness.HANG_S, 3600)  # A task stops when nothing is left at it, however slow the machine is.
 
 
 def serve(lab, *words, program=PROGRAM, check=True):
@@ -81,9 +81,14 @@ def kill_leader(lab):
 
 def kill_agents(lab):
     """HAProxy serves on while the agents of all nodes are away, and is taken up by the next ones."""
-    for worker in ("w1", "w2", "w3"):
+    def registrations(worker):
+        return (lab.directory / worker / "log").read_text().count(" worker.registered ")
+
+    before = {worker: registrations(worker) for worker in ("w1", "w2", "w3")}
+    for worker in before:
         lab.cais("kill", worker)
         lab.cais("start", worker)
+    wait_until("all are back, so that draining waits for them", lambda: all(registrations(each) > before[each] for each in before))
     complete(lab, 3)
     deploy(lab)
 

@@ -113,7 +113,7 @@ def test_its_name_stands_for_the_nodes_that_live(lab, address):
 
 
 def test_a_network_load_balancer_fails_no_connection_while_zones_get_and_lose_tasks(lab, address):
-    """Clients call all nodes, as those do that have cached the name. Its metrics are measured meanwhile."""
+    """Clients call all nodes, as those do that have cached the name."""
     elb, ecs, port = lab.client(service="elbv2"), lab.client(), 8200
     model = elb.describe_target_groups(Names=["hello"])["TargetGroups"][0]
     balancer = elb.create_load_balancer(Name="flows", Type="network")["LoadBalancers"][0]
@@ -143,10 +143,6 @@ def test_a_network_load_balancer_fails_no_connection_while_zones_get_and_lose_ta
             settle(count)
             traffic.wait_for(50)
     assert traffic.failures == [], f"{len(traffic.failures)} of {traffic.answered} failed"
-
-    metrics = lab.client(service="cloudwatch")
-    wait_until("it is measured", lambda: {each["MetricName"] for each in metrics.list_metrics(Namespace="AWS/NetworkELB")["Metrics"]} ==
-               {"HealthyHostCount", "UnHealthyHostCount", "NewFlowCount", "ActiveFlowCount", "ProcessedBytes"})
     ecs.delete_service(service="flows", force=True)
 
 

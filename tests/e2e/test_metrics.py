@@ -91,6 +91,20 @@ def test_services_and_load_balancers_are_measured(lab):
     wait_until("requests are counted", lambda: ask() and sum(
         point["Sum"] for point in statistics(metrics, requests, period=60, Statistics=["Sum"])) >= 10)
 
+    elb = lab.client(service="elbv2")
+    arn = elb.create_load_balancer(Name="flows", Type="network")["LoadBalancers"][0]["LoadBalancerArn"]
+    group = elb.create_target_group(Name="flows", Protocol="TCP", Port=80, TargetType="ip")["TargetGroups"][0]["TargetGroupArn"]
+    elb.create_listener(LoadBalancerArn=arn, Protocol="TCP", Port=8200, DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+    host, port = re.search(r"http://([\d.]+):(\d+)", said).groups()
+    elb.register_targets(TargetGroupArn=group, Targets=[{"Id": host, "Port": int(port)}])
+    flows = {"LoadBalancer": arn.partition(":loadbalancer/")[2]}
+    hosts = {**flows, "TargetGroup": group.rpartition(":")[2]}
+    wait_until("its target is counted", lambda: newest("AWS/NetworkELB", "HealthyHostCount", **hosts)["Average"] == 1)
+    assert newest("AWS/NetworkELB", "UnHealthyHostCount", **hosts)["Average"] == 0
+    wait_until("its flows are counted", lambda: harness.fetch((host, 8200)) and metrics.list_metrics(
+        Namespace="AWS/NetworkELB", MetricName="NewFlowCount")["Metrics"])
+    assert newest("AWS/NetworkELB", "ActiveFlowCount", **flows)["Unit"] == "Count"
+
     before = newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"]
     lab.cais("kill", lab.leader())
     wait_until("the next leader measures", lambda: newest("AWS/ECS", "MemoryUtilization", **service)["Timestamp"] > before + MINUTE / 20)

@@ -4,7 +4,7 @@ import http.client
 
 import pytest
 
-from balanced import PROGRAM
+from balanced import DRAIN_S, PROGRAM
 from harness import HANG_S, wait_until
 from test_blue_green import call, go_on, newest, pause_at, traffic, wait_paused, wait_status
 from traffic import Traffic
@@ -30,7 +30,7 @@ class Shop:
         self.groups = [first["TargetGroupArn"], second["TargetGroupArn"]]
         for group in self.groups:
             elb.modify_target_group_attributes(TargetGroupArn=group, Attributes=[
-                {"Key": "deregistration_delay.timeout_seconds", "Value": "6"}])
+                {"Key": "deregistration_delay.timeout_seconds", "Value": str(DRAIN_S)}])
         self.rule = elb.describe_rules(ListenerArn=listener)["Rules"][-1]["RuleArn"]
         self.listener = listener
         self.test_rule = elb.create_rule(

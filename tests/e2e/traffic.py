@@ -134,7 +134,7 @@ class Traffic:
                     writer.close()
 
     async def talk(self):
-        """A WebSocket that is opened again when its task has gone. Only opening it, and what is said on it, may not fail."""
+        """A WebSocket that is opened again after two seconds, or when its task has gone. Only opening it, and what is said on it, may not fail."""
         while not self.ended.is_set():
             writer, begun = None, self.now()
             try:
@@ -144,7 +144,7 @@ class Traffic:
                     status, _, _ = await self.read_answer(reader)
                 if status != 101:
                     self.fail(begun, "socket", str(status))
-                while status == 101 and not self.ended.is_set():
+                while status == 101 and not self.ended.is_set() and self.now() < begun + 2:
                     writer.write(b"\x81\x82\0\0\0\0hi")
                     if await reader.read(4) != b"\x81\x02hi":
                         break

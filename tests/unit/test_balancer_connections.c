@@ -148,10 +148,11 @@ TEST(a_reload_ends_no_connection, .rows = ROWS(protocols))
 /* Each process keeps one connection, but the first has three. */
 TEST(too_many_old_processes_cost_the_one_with_the_fewest_connections)
 {
-    enum { FIRST = 3 };
-    static struct client clients[2 * OLD_PROCESSES_MOST];
+    enum { FIRST = 3, MOST = 3 };
+    static struct client clients[CONNECTIONS_MOST];
     unsigned count = 0;
 
+    node->old.most = MOST;
     serve(and_target(with("TCP", NULL, NULL), ONE));
     until_answers(PORT, ONE);
     while (one.upgraded == count) {
@@ -164,8 +165,8 @@ TEST(too_many_old_processes_cost_the_one_with_the_fewest_connections)
         serve(and_other(and_target(with("TCP", NULL, NULL), ONE), text));
         until_says(OTHER_PORT, text);
     }
-    loop_until(node->processes.old_count <= OLD_PROCESSES_MOST);
-    ck_assert_uint_gt(count, OLD_PROCESSES_MOST);
+    loop_until(node->processes.old_count <= MOST);
+    ck_assert_uint_gt(count, MOST);
     for (size_t i = 0; i < count; i++) {
         if (i < FIRST)
             expect_open(&clients[i]);

@@ -272,6 +272,7 @@ int node_open(uv_loop_t *loop, const struct node_config *config, struct node **o
     node->dir = mem_string(config->dir);
     node->source = mem_string(config->source);
     node->requests = requests;
+    node->old.most = OLD_PROCESSES_MOST;
     node->changed = config->changed;
     node->context = config->context;
     proxy = (struct proxy_config){.dir = config->dir, .gone = proxy_gone, .context = node};

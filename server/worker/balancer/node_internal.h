@@ -34,7 +34,6 @@ struct refusal {
     char *text;      /* HAProxy's words. */
 };
 
-/* Beyond so many processes that were replaced, one is ended with its connections. */
 enum { OLD_PROCESSES_MOST = 32 };
 
 struct deleted_listener {
@@ -42,8 +41,9 @@ struct deleted_listener {
     uint64_t until_ms; /* Its connections may go on until then. */
 };
 
-/* What is to be cut in processes that were replaced, as of the last look. */
+/* Processes that were replaced, and what is to be cut in them as of the last look. */
 struct old_processes {
+    size_t most;                  /* Beyond so many, one is ended with its connections. */
     pid_t pids[OLD_WORKERS_MOST]; /* Those that have such sessions, and are yet to be asked. */
     size_t pid_count;
     struct seen_row *servers;

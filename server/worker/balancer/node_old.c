@@ -143,7 +143,7 @@ void node_see_old(struct node *node, const struct seen *seen)
             old->pids[old->pid_count++] = pid;
     }
     /* One that does not answer may have any number, so it is waited for while there is room. */
-    if (count > OLD_PROCESSES_MOST && (!seen->is_partial || count == OLD_WORKERS_MOST))
+    if (count > old->most && (!seen->is_partial || count == OLD_WORKERS_MOST))
         end_one(seen);
 }
 
