@@ -35,7 +35,7 @@ BANNED = {
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|disk|net|policy|api|manager|worker|lab|setup|cli))/(\w+/)*\w+\.c|server/main\.c"
-    r"|tests/unit/(test_\w+|main)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
+    r"|tests/unit/(test_\w+|main|idle_clock)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|bench|bench/queue|filter|interop|crash|history|next)/\w+\.c"
 )
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
