@@ -23,7 +23,7 @@ class Cluster(managers.Managers):
         super().__init__(path)
         self.path.mkdir()
         self.flags = flags
-        self.bootstrap("m1", "a", "--heartbeat-ms", 50)
+        self.bootstrap("m1", "a", "--worker-lost-ms", 3600000)  # However long the agent is away, its tasks stay.
         self.leader()
         self.ecs = self.client("m1")
         self.ecs.create_cluster()
