@@ -84,6 +84,8 @@ static void append_bind(struct buffer *out, const Balancer__Listener *listener)
     }
     if (protocol_is_opaque(listener->protocol))
         buffer_append_format(out, " tcp-ut %us", tcp_idle_s(listener));
+    else /* A reload would answer 408 to a client that was accepted just before its request. */
+        buffer_append_text(out, " defer-accept");
     if (strcmp(listener->protocol, "HTTPS") == 0 || strcmp(listener->protocol, "TLS") == 0) {
         buffer_append_format(out, " ssl crt-list certificates/l%" PRIu64 ".list", listener->seq);
         append_policy(out, listener->ssl_policy);
