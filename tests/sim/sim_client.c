@@ -145,6 +145,7 @@ static void received(void *context, struct packet *packet)
         end_call(client, RETURN_STALE, answer->seen, answer->index);
         break;
     case CALL_NO_LEADER:
+    case CALL_THROTTLED:
         end_call(client, RETURN_NOTHING, 0, 0);
         break;
     case CALL_UNKNOWN:

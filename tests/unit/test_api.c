@@ -189,6 +189,16 @@ TEST(no_leader_is_a_server_error_that_says_nothing_was_done)
     free(reply.body);
 }
 
+TEST(a_call_that_was_shed_gets_the_error_that_sdks_retry)
+{
+    struct reply reply;
+
+    world_force(CALL_THROTTLED);
+    reply = ask(POST GOOD, "{}");
+    ck_assert_refused(&reply, 400, "ThrottlingException", "Rate exceeded");
+    free(reply.body);
+}
+
 TEST(an_unknown_outcome_is_a_server_error_that_says_so)
 {
     struct reply reply;

@@ -1,6 +1,7 @@
 /* What three managers' cores promise together to those who call them (core_world.h). */
 #include "proto/limits/api.h"
 #include "server/api/operator/tables.h"
+#include "server/manager/core/calls.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 
@@ -164,16 +165,79 @@ static void forget_many(void)
             command__command_result__free_unpacked(many[i].call.result, NULL);
 }
 
+static void submit_one(struct server *server, struct remote_listener *to,
+                       Ecs__CreateClusterRequest *request, struct fair_item share)
+{
+    *to = (struct remote_listener){.call = {.operation = operation_named("CreateCluster"),
+                                            .write = true,
+                                            .request = &request->base,
+                                            .share = share,
+                                            .done = call_done}};
+    core_submit(server->core, &to->call);
+}
+
 static void submit_many(struct server *server, size_t count, Ecs__CreateClusterRequest *request)
 {
-    memset(many, 0, sizeof many);
-    for (size_t i = 0; i < count; i++) {
-        many[i].call.operation = operation_named("CreateCluster");
-        many[i].call.write = true;
-        many[i].call.request = &request->base;
-        many[i].call.done = call_done;
-        core_submit(server->core, &many[i].call);
-    }
+    for (size_t i = 0; i < count; i++)
+        submit_one(server, &many[i], request, (struct fair_item){0});
+}
+
+enum { FLOOD = 100, FLOOD_WAITING = CALLS_WAITING_BYTES / CALLS_WINDOW_BYTES };
+
+/* One caller's writes, each of which fills the window. */
+static void flood(struct server *server)
+{
+    static Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+
+    for (size_t i = 0; i < FLOOD; i++)
+        submit_one(server, &many[i], &request,
+                   (struct fair_item){.caller = 1, .bytes = CALLS_WINDOW_BYTES});
+}
+
+static void flood_beside_another_caller(struct server *server)
+{
+    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+
+    flood(server);
+    submit_one(server, &asked, &request, (struct fair_item){.caller = 2});
+    run_until(is_answered, 1000);
+    ck_assert_int_eq(asked.call.outcome, CALL_DONE);
+    ck_assert_uint_le(count_answered(CALL_DONE), 3);
+    run(1000);
+    ck_assert_uint_eq(count_answered(CALL_DONE), 1 + FLOOD_WAITING);
+    ck_assert_uint_eq(count_answered(CALL_THROTTLED), FLOOD - 1 - FLOOD_WAITING);
+    forget_many();
+}
+
+TEST(a_flood_at_the_leader_is_throttled_and_others_go_first)
+{
+    flood_beside_another_caller(leader());
+}
+
+TEST(a_flood_at_a_follower_is_throttled_and_others_go_first)
+{
+    flood_beside_another_caller(follower());
+}
+
+TEST(writes_that_wait_without_a_leader_are_not_called_throttled)
+{
+    struct server *alone = follower();
+
+    alone->cut = true;
+    run(2000);
+    flood(alone);
+    run(LIMIT_API_TIMEOUT_MS + 200);
+    ck_assert_uint_eq(count_answered(CALL_NO_LEADER), FLOOD);
+}
+
+TEST(writes_that_wait_are_answered_when_the_manager_stops)
+{
+    struct server *server = leader();
+
+    flood(server);
+    tick();
+    stop(server);
+    ck_assert_uint_eq(count_answered(CALL_NO_LEADER), FLOOD_WAITING);
 }
 
 TEST(calls_beyond_the_limit_are_refused_and_the_others_done)

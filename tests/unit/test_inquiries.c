@@ -167,6 +167,35 @@ TEST(what_is_told_needs_a_majority)
     ck_assert_ptr_null(answer_of(3));
 }
 
+static void fini_when_done(struct inquiry *inquiry)
+{
+    inquiry_fini(inquiry);
+    done++;
+}
+
+TEST(a_flood_is_shed_and_another_caller_goes_first)
+{
+    enum { FLOOD = 100 };
+    static struct inquiry flood[FLOOD];
+    unsigned shed = 0;
+
+    managers[3].is_silent = true;
+    for (size_t i = 0; i < FLOOD; i++) {
+        flood[i] = (struct inquiry){
+            .question = {"Count", {"all", 3}, 0}, .caller = 1, .done = fini_when_done};
+        ck_assert(inquiries_ask(managers[1].inquiries, &flood[i]));
+    }
+    ask();
+    loop_until(asked.part_count > 0);
+    ck_assert_uint_eq(done, 0);
+    idle_clock_advance(INQUIRY_WAIT_MS);
+    loop_until(done > 0);
+    for (size_t i = 0; i < FLOOD; i++)
+        shed += flood[i].was_shed;
+    ck_assert_uint_eq(shed, FLOOD + 1 - 2 * INQUIRIES_AT_ONCE);
+    ck_assert(!asked.was_shed);
+}
+
 TEST(what_is_asked_when_it_closes_is_done)
 {
     managers[3].is_silent = true;

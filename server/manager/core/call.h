@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/fair_queue.h"
 #include "proto/base/list.h"
 #include "proto/command.pb-c.h"
 #include "server/manager/members/member.h"
@@ -27,6 +28,7 @@ enum call_outcome {
     CALL_UNKNOWN,   /* It may or may not have been done: leadership was lost on the way, or time was
                        up. */
     CALL_STALE,     /* Read without confirmation, as the caller had asked. */
+    CALL_THROTTLED, /* Nothing was done: its caller sends more than his share (calls.h). */
 };
 
 struct call {
@@ -43,9 +45,10 @@ struct call {
     bool (*is_abandoned)(struct call *call);
     bool in_turn; /* A read for the core itself, which needs no commit to see what was applied. */
     bool local; /* A read of what this manager has applied: it waits for a commit, not a leader. */
-    unsigned timeout_ms; /* 0: LIMIT_API_TIMEOUT_MS. */
-    uint64_t wall_ms;    /* When it came, which may be after its turn has begun; 0: no matter. */
-    const void *owner;   /* Who wants to hear of is_followed; NULL: nobody. */
+    unsigned timeout_ms;    /* 0: LIMIT_API_TIMEOUT_MS. */
+    uint64_t wall_ms;       /* When it came, which may be after its turn has begun; 0: no matter. */
+    const void *owner;      /* Who wants to hear of is_followed; NULL: nobody. */
+    struct fair_item share; /* Of a client's write: its caller and size. Zeroed: it never waits. */
 
     /* Set by the core before done. */
     enum call_outcome outcome;
@@ -60,6 +63,7 @@ struct call {
     const ProtobufCMessage
         *asked;     /* The caller's request, while `request` is a trimmed copy of ours. */
     uint64_t term;  /* Raft's, when a change of members began. */
+    size_t weight;  /* Its part of calls.admitted_bytes. */
     bool transfers; /* Waits until another manager leads. */
 };
 

@@ -2,8 +2,9 @@
  * API calls in the core. A call is on exactly one list, or in one proposal:
  *
  *   arrived ──> parked ──┬─ leading: proposal (writes), reading ──> a round (reads) ──> answered
- *                 ▲      └─ following: forwarded ──> applying (until applied here) ──> answered
- *                 └── leadership changed before anything was done
+ *      │        ▲ ▲      └─ following: forwarded ──> applying (until applied here) ──> answered
+ *      ▼        │ └── leadership changed before anything was done
+ *   waiting ────┘ (clients' writes)
  */
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,27 @@ void call_refuse(struct core *core, struct call *call, Command__Problem *problem
     call_finish(core, call, CALL_DONE);
 }
 
+static void refuse(struct core *core, struct call *call, Command__Problem *problem)
+{
+    call->index = core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
+    call_refuse(core, call, problem);
+}
+
+/* The disk is full: this was not done, or the turn in which it was done has failed. */
+static void refuse_full(struct core *core, struct call *call, bool submitted)
+{
+    refuse(core, call, core_full_problem(core, submitted));
+}
+
+/* A core without a node is one that waits for space. */
+static void expire_call(struct core *core, struct call *call, bool may_be_done)
+{
+    if (!core->raft && call->write && !may_be_done)
+        refuse_full(core, call, false);
+    else
+        call_finish(core, call, may_be_done && call->write ? CALL_UNKNOWN : CALL_NO_LEADER);
+}
+
 void calls_hand_back(struct core *core)
 {
     list_each (link, &core->answered) {
@@ -42,6 +64,7 @@ void calls_hand_back(struct core *core)
                             list_entry(link->next, struct call, link)->owner == call->owner;
         list_remove(link);
         core->calls.count--;
+        core->calls.admitted_bytes -= call->weight;
         core_level_restore(call);
         call->done(call);
     }
@@ -57,9 +80,47 @@ static void read_locally(struct core *core, struct call *call)
     reads_finish(core, call);
 }
 
+/* ---- arriving */
+
+static bool can_admit(const struct calls *calls)
+{
+    return calls->admitted_bytes < CALLS_WINDOW_BYTES && !list_is_empty(&calls->waiting.items);
+}
+
+static void admit(struct calls *calls)
+{
+    while (can_admit(calls)) {
+        struct call *call = list_entry(fair_queue_take(&calls->waiting), struct call, share);
+
+        call->weight = call->share.bytes + FAIR_ITEM_BYTES;
+        calls->admitted_bytes += call->weight;
+        list_append(&calls->parked, &call->link);
+    }
+}
+
+/* Without a leader the window is full because nothing gets done, which is no caller's fault. */
+static void shed(struct core *core, uint64_t wait_ms)
+{
+    struct list calls;
+
+    list_init(&calls);
+    fair_queue_shed(&core->calls.waiting, core->now_ms, wait_ms, CALLS_WAITING_BYTES, &calls);
+    list_each (link, &calls) {
+        struct call *call = list_entry(link, struct call, share.link);
+
+        if (core->stopped)
+            call_finish(core, call, CALL_NO_LEADER);
+        else if (core->raft && raft_node_leader(core->raft) != 0)
+            call_finish(core, call, CALL_THROTTLED);
+        else
+            expire_call(core, call, false);
+    }
+}
+
 void calls_add(struct core *core, struct call *call)
 {
     call->asked = NULL;
+    call->weight = 0;
     if (call->wall_ms > core->wall_ms) /* Nothing is made before it was asked for. */
         core->wall_ms = call->wall_ms;
     if (polls_want(call)) {
@@ -74,8 +135,11 @@ void calls_add(struct core *core, struct call *call)
         read_locally(core, call);
     else if (core->stopped || core->calls.count > LIMIT_API_CALLS)
         call_finish(core, call, CALL_NO_LEADER);
+    else if (call->write && call->share.caller)
+        fair_queue_add(&core->calls.waiting, &call->share, core->now_ms);
     else
         list_append(&core->calls.parked, &call->link);
+    admit(&core->calls);
 }
 
 void calls_take(struct core *core, struct list *arrived)
@@ -84,21 +148,11 @@ void calls_take(struct core *core, struct list *arrived)
         list_remove(link);
         calls_add(core, list_entry(link, struct call, link));
     }
+    admit(&core->calls);
+    shed(core, CALLS_WAIT_MS);
 }
 
 /* ---- leading */
-
-static void refuse(struct core *core, struct call *call, Command__Problem *problem)
-{
-    call->index = core->raft ? raft_node_applied_index(core->raft) : core->visible_index;
-    call_refuse(core, call, problem);
-}
-
-/* The disk is full: this was not done, or the turn in which it was done has failed. */
-static void refuse_full(struct core *core, struct call *call, bool submitted)
-{
-    refuse(core, call, core_full_problem(core, submitted));
-}
 
 static void call_applied(struct core *core, struct proposal *proposal,
                          const Command__CommandResult *result)
@@ -234,15 +288,6 @@ static void check_applying(struct core *core)
     }
 }
 
-/* A core without a node is one that waits for space. */
-static void expire_call(struct core *core, struct call *call, bool may_be_done)
-{
-    if (!core->raft && call->write && !may_be_done)
-        refuse_full(core, call, false);
-    else
-        call_finish(core, call, may_be_done && call->write ? CALL_UNKNOWN : CALL_NO_LEADER);
-}
-
 static void expire_list(struct core *core, struct list *head, bool may_be_done)
 {
     list_each (link, head) {
@@ -302,6 +347,8 @@ uint64_t calls_deadline(const struct core *core)
 {
     if (core->calls.count == 0)
         return UINT64_MAX;
+    if (can_admit(&core->calls))
+        return core->now_ms;
     if (!list_is_empty(&core->calls.parked) && core->forwarding.after_ms > core->now_ms)
         return core->forwarding.after_ms;
     return core->calls.checked_ms + CHECK_EVERY_MS;
@@ -322,6 +369,7 @@ static void stop_list(struct core *core, struct list *head, enum call_outcome ou
 void calls_stop(struct core *core)
 {
     reads_drop(core);
+    shed(core, 0);
     stop_list(core, &core->calls.parked, CALL_NO_LEADER);
     stop_list(core, &core->calls.reading, CALL_NO_LEADER);
     stop_list(core, &core->forwarding.calls, CALL_UNKNOWN);

@@ -1,6 +1,10 @@
 /*
  * Calls of the API within the core: each waits here for a leader, for its read to be linearizable
  * or for its write to be applied, and is answered or refused.
+ *
+ * Only CALLS_WINDOW_BYTES of clients' writes are under way at a time, which keeps turns short
+ * enough for heartbeats and workers. The others wait in a fair queue, and are throttled if they
+ * wait too long or too many do. At the leader, each follower counts as one caller.
  */
 #pragma once
 
@@ -13,7 +17,15 @@
 
 struct core;
 
+enum {
+    CALLS_WINDOW_BYTES = 1 << 20,
+    CALLS_WAIT_MS = 2000, /* Leaves an admitted write half of LIMIT_API_TIMEOUT_MS. */
+    CALLS_WAITING_BYTES = 64 << 20,
+};
+
 struct calls {
+    struct fair_queue waiting; /* Writes for which the window has no room. */
+    size_t admitted_bytes;
     struct list parked;   /* Calls that wait for a leader to be known or ready. */
     struct list reading;  /* Calls for the next ReadIndex round. */
     struct list rounds;   /* Rounds under way. */

@@ -20,6 +20,7 @@ enum {
     /* Applied in one turn at most: a manager far behind must still answer and lead. */
     APPLY_ENTRIES = 512,
     APPLY_CHANGES = 500,
+    APPLY_BYTES = 2 << 20,
 };
 
 /* ---- in */
@@ -112,13 +113,14 @@ static int apply_committed(struct core *core)
 {
     struct log_entry entry;
     uint64_t index;
-    size_t count = 0, changes = 0;
+    size_t count = 0, changes = 0, bytes = 0;
     int r;
 
     core->behind = false;
     while ((r = raft_node_next(core->raft, &index, &entry)) == 0) {
         size_t before = core->kept_changes;
 
+        bytes += entry.data.len;
         r = core_is_fatal(core, index) ? pass_entry(core, index, &entry)
                                        : apply_entry(core, index, &entry);
         if (r < 0)
@@ -126,7 +128,7 @@ static int apply_committed(struct core *core)
         if (core_fatal_applied(core, index))
             return 0;
         changes += core->kept_changes - before;
-        core->behind = ++count == APPLY_ENTRIES || changes >= APPLY_CHANGES;
+        core->behind = ++count == APPLY_ENTRIES || changes >= APPLY_CHANGES || bytes >= APPLY_BYTES;
         if (core->behind)
             return 0;
     }
@@ -349,6 +351,7 @@ int core_open(const struct core_config *config, uint64_t now_ms, uint64_t wall_m
     outbox_init(&core->outbox);
     pthread_mutex_init(&core->status_lock, NULL);
     init_lists(core);
+    fair_queue_init(&core->calls.waiting);
     polls_init(&core->polls);
     core->snapshot_fetch = snapshot_fetch_new();
     core->fatal.entry = config->fatal;

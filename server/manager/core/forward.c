@@ -131,7 +131,7 @@ static void remote_call_done(struct call *call)
     struct remote_call *remote = list_entry(call, struct remote_call, call);
     Peer__Forwarded answer = PEER__FORWARDED__INIT;
 
-    answer.not_leader = call->outcome == CALL_NO_LEADER;
+    answer.not_leader = call->outcome == CALL_NO_LEADER || call->outcome == CALL_THROTTLED;
     answer.unknown = call->outcome == CALL_UNKNOWN;
     answer.result = call->result;
     answer.index = call->index;
@@ -191,6 +191,7 @@ static void receive_forward(struct core *core, uint64_t from, const Peer__Forwar
     remote->from = from;
     remote->number = body->call;
     remote->call.done = remote_call_done;
+    remote->call.share = (struct fair_item){.caller = from, .bytes = body->request.len};
     list_init(&remote->call.link);
     if (raft_node_leads(core->raft) && unpack_forward(body, remote)) {
         calls_add(core, &remote->call);

@@ -9,7 +9,7 @@ static void asked(struct inquiry *inquiry)
 {
     struct waiting *waiting = list_entry(inquiry, struct waiting, inquiry);
 
-    waiting->call.outcome = CALL_DONE;
+    waiting->call.outcome = inquiry->was_shed ? CALL_THROTTLED : CALL_DONE;
     waiting->call.done(&waiting->call);
 }
 
@@ -25,7 +25,8 @@ void managers_ask(struct waiting *waiting)
                                       .request = {waiting->question.base, waiting->question.len},
                                       .at_ms = core_loop_wall_ms()},
                          .tells = waiting->operation->way == OPERATION_TELLS,
-                         .done = asked};
+                         .done = asked,
+                         .caller = waiting->call.share.caller};
     if (api->config.inquiries && inquiries_ask(api->config.inquiries, &waiting->inquiry))
         return;
     waiting->call.outcome = CALL_NO_LEADER;

@@ -27,6 +27,7 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/s3/api.h"
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"
@@ -48,7 +49,8 @@ enum {
     OPERATOR_BACKLOG = 16,
     OPERATOR_CONNECTIONS = 32,
     LOG_CHARS = 300,
-    SWALLOWED_BODIES = 8, /* Times LIMIT_BODY_BYTES: read this far, so that 413 is received. */
+    SMALL_BODY_BYTES = 16384, /* Is taken even while large ones fill the budget. */
+    SWALLOWED_BODIES = 8,     /* Times LIMIT_BODY_BYTES: read this far, so that 413 is received. */
 };
 
 static_assert(LIMIT_API_CONNECTIONS / ENTRANCE_LANES + 2 < CLIENTS_MOST, "too few threads");
@@ -203,6 +205,20 @@ static char *origin_of(const struct exchange *exchange)
     return mem_format("%s://%s", is_secure ? "https" : "http", host);
 }
 
+/* Under overload each user, role or key has a share of each API. */
+static struct fair_item share_of(const struct exchange *exchange, const struct operation *operation,
+                                 const ProtobufCMessage *request)
+{
+    char name[2 * LIMIT_NAME_CHARS];
+
+    snprintf(name, sizeof name, "%s %d %s", operation->api ? operation->api->service : "",
+             (int)exchange->caller.kind, exchange->caller.name);
+    return (struct fair_item){.caller = text_hash(name) | 1,
+                              .bytes = request && operation_writes(operation)
+                                           ? protobuf_c_message_get_packed_size(request)
+                                           : 0};
+}
+
 bool exchange_submit(struct exchange *exchange, const struct operation *operation,
                      ProtobufCMessage *request, bool stale, const char *secret)
 {
@@ -233,7 +249,8 @@ bool exchange_submit(struct exchange *exchange, const struct operation *operatio
                                   .done = waiting_done,
                                   .is_abandoned = waiting_is_abandoned,
                                   .wall_ms = core_loop_wall_ms(),
-                                  .owner = api};
+                                  .owner = api,
+                                  .share = share_of(exchange, operation, request)};
     list_init(&waiting->call.link);
     list_init(&waiting->link);
     drop_body(exchange); /* The request says it all. */
@@ -391,7 +408,8 @@ enum MHD_Result exchange_take_body(struct exchange *exchange, const char *data, 
         drop_body(exchange);
         return MHD_YES;
     }
-    if (atomic_fetch_add(&exchange->api->body_bytes, len) + len > LIMIT_API_BODIES_BYTES) {
+    if (atomic_fetch_add(&exchange->api->body_bytes, len) + len > LIMIT_API_BODIES_BYTES &&
+        exchange->body_seen > SMALL_BODY_BYTES) {
         atomic_fetch_sub(&exchange->api->body_bytes, len);
         exchange->throttled = true;
         drop_body(exchange);

@@ -210,6 +210,12 @@ static enum MHD_Result answer_too_large(struct exchange *exchange)
                        NULL);
 }
 
+static enum MHD_Result answer_throttled(struct exchange *exchange)
+{
+    return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "ThrottlingException", "Rate exceeded",
+                       NULL);
+}
+
 static enum MHD_Result begin(struct exchange *exchange)
 {
     struct asking asking = {.exchange = exchange};
@@ -219,8 +225,7 @@ static enum MHD_Result begin(struct exchange *exchange)
     if (!protocol_body_fits(exchange))
         return answer_too_large(exchange);
     if (exchange->throttled)
-        return answer_http(exchange, MHD_HTTP_BAD_REQUEST, "ThrottlingException", "Rate exceeded",
-                           NULL);
+        return answer_throttled(exchange);
     if (!has_encoding(exchange, "identity") && !has_encoding(exchange, "gzip"))
         return answer_http(exchange, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "SerializationException",
                            "Content-Encoding is gzip, or left out.", NULL);
@@ -413,6 +418,8 @@ enum MHD_Result exchange_finish(struct exchange *exchange)
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
                               "Leadership was lost or time ran out on the way: this may or may "
                               "not have been done.");
+    case CALL_THROTTLED:
+        return answer_throttled(exchange);
     case CALL_DONE:
     case CALL_STALE:
         break;

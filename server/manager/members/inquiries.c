@@ -28,8 +28,8 @@ struct inquiries {
     uint64_t greeted[GREETED_MOST]; /* Peers that are connected, and can be asked. */
     size_t greeted_count;
 
-    struct list waiting; /* For their turn. */
-    struct list asked;   /* In the order of their ends. */
+    struct fair_queue waiting;
+    struct list asked; /* In the order of their ends. */
     size_t asked_count;
     uint64_t last_number;
     unsigned answering;
@@ -236,13 +236,27 @@ static void end_some(struct inquiries *inquiries)
 /* Begin one that waits, if it is its turn. */
 static bool begin_one(struct inquiries *inquiries)
 {
-    struct list *link = inquiries->waiting.next;
+    struct fair_item *next =
+        inquiries->asked_count < INQUIRIES_AT_ONCE ? fair_queue_take(&inquiries->waiting) : NULL;
 
-    if (inquiries->asked_count == INQUIRIES_AT_ONCE || link == &inquiries->waiting)
-        return false;
-    list_remove(link);
-    begin_inquiry(inquiries, list_entry(link, struct inquiry, link));
-    return true;
+    if (next)
+        begin_inquiry(inquiries, list_entry(next, struct inquiry, share));
+    return next != NULL;
+}
+
+static void shed(struct inquiries *inquiries, uint64_t now_ms)
+{
+    struct list items;
+
+    list_init(&items);
+    fair_queue_shed(&inquiries->waiting, now_ms, INQUIRY_WAIT_MS, INQUIRIES_WAITING_BYTES, &items);
+    list_each (link, &items) {
+        struct inquiry *inquiry = list_entry(link, struct inquiry, share.link);
+
+        list_remove(link);
+        inquiry->was_shed = true;
+        inquiry->done(inquiry);
+    }
 }
 
 static void go_on(struct inquiries *inquiries)
@@ -252,6 +266,7 @@ static void go_on(struct inquiries *inquiries)
     do
         end_some(inquiries);
     while (begin_one(inquiries));
+    shed(inquiries, now_ms);
     if (inquiries->closing || list_is_empty(&inquiries->asked))
         return;
     until_ms = list_entry(inquiries->asked.next, struct inquiry, link)->until_ms;
@@ -268,7 +283,14 @@ static void took(void *context, struct list *items)
 {
     struct inquiries *inquiries = context;
 
-    list_splice(&inquiries->waiting, items);
+    list_each (link, items) {
+        struct inquiry *inquiry = list_entry(link, struct inquiry, link);
+
+        list_remove(link);
+        inquiry->share =
+            (struct fair_item){.caller = inquiry->caller, .bytes = inquiry->question.request.len};
+        fair_queue_add(&inquiries->waiting, &inquiry->share, uv_now(inquiries->loop));
+    }
     go_on(inquiries);
 }
 
@@ -367,7 +389,7 @@ struct inquiries *inquiries_open(uv_loop_t *loop, const struct inquiries_config 
     inquiries->config = *config;
     inquiries->loop = loop;
     inquiries->open_things = 2; /* The queue and the timer. */
-    list_init(&inquiries->waiting);
+    fair_queue_init(&inquiries->waiting);
     list_init(&inquiries->asked);
     must_succeed(uv_timer_init(loop, &inquiries->timer));
     inquiries->timer.data = inquiries;

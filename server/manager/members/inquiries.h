@@ -7,7 +7,7 @@
  * A manager that is not connected, whose program is too old to be asked, or that needs longer than
  * INQUIRY_MS, is named all the same, as one that has not answered. What is told is done as soon as
  * a majority keeps it, and the others may still get it. INQUIRIES_AT_ONCE are asked at a time, and
- * others wait for their turn.
+ * others wait in a fair queue, which sheds clients' inquiries if they wait too long or too many do.
  *
  * Belongs to the core's loop. Answers are made on libuv's threads.
  */
@@ -18,6 +18,7 @@
 #include <uv.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/fair_queue.h"
 #include "proto/base/list.h"
 #include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
@@ -29,6 +30,8 @@ struct inquiries;
 enum {
     INQUIRY_MS = 5000,
     INQUIRIES_AT_ONCE = 4,
+    INQUIRY_WAIT_MS = 30000,
+    INQUIRIES_WAITING_BYTES = 64 << 20,
     FINDING_BYTES = 2 << 20, /* The longest answer. */
 };
 
@@ -44,12 +47,15 @@ struct inquiry {
     struct question question;              /* What it points to is borrowed until done. */
     bool tells;                            /* All should keep it, and a majority is enough. */
     void (*done)(struct inquiry *inquiry); /* On the loop's thread, once. */
+    uint64_t caller;                       /* As in fair_item. */
 
     /* For done(), and then inquiry_fini(). */
     struct inquiry_part parts[LIMIT_MANAGERS]; /* One for each manager. */
     size_t part_count;
+    bool was_shed; /* Nobody was asked. */
 
     struct list link; /* This and the rest are the inquiries' own. */
+    struct fair_item share;
     uint64_t number;
     uint64_t until_ms;
 };
