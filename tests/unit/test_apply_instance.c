@@ -113,6 +113,23 @@ TEST(the_operator_names_a_worker_and_a_deadline)
                       "2 workers are called \"w\": say which by its id");
 }
 
+TEST(a_name_that_two_have_means_the_connected_one)
+{
+    State__Settings settings = STATE__SETTINGS__INIT;
+    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
+    uint64_t seq;
+
+    settings.region = "us-east-1";
+    settings.account = "000000000000";
+    settings.level = 3;
+    bootstrap.settings = &settings;
+    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
+    lose_worker(register_worker(1, "", 4096, 4096, 1));
+    seq = register_worker(2, "", 4096, 4096, 1);
+    drain_called("w", 0);
+    ck_assert_worker(seq, DRAINING, w.now_ms, 0);
+}
+
 /* Whoever has them stopped, and for whatever reason. */
 TEST(tasks_of_a_reclaimed_worker_are_interrupted)
 {

@@ -94,9 +94,26 @@ static int set_asked(struct apply *a, const Ecs__UpdateContainerInstancesStateRe
 struct called {
     const char *name;
     bool inactive_too; /* Find INACTIVE workers as well, by their ids. */
-    uint64_t seq;
-    size_t count;
+    uint64_t seq, connected_seq;
+    size_t count, connected_count;
 };
+
+static int note_called(struct called *called, struct txn *txn, uint64_t seq)
+{
+    State__WorkerUsage *usage;
+    int r = table_worker_usage(txn, seq, &usage);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    called->seq = seq;
+    called->count++;
+    if (usage->connected) {
+        called->connected_seq = seq;
+        called->connected_count++;
+    }
+    state__worker_usage__free_unpacked(usage, NULL);
+    return 0;
+}
 
 static int each_worker(void *context, struct txn *txn, uint64_t seq)
 {
@@ -108,21 +125,26 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if ((worker->status != INACTIVE && strcmp(worker->name, called->name) == 0) ||
         ((worker->status != INACTIVE || called->inactive_too) &&
-         strcmp(worker->id, called->name) == 0)) {
-        called->seq = seq;
-        called->count++;
-    }
+         strcmp(worker->id, called->name) == 0))
+        r = note_called(called, txn, seq);
     state__worker__free_unpacked(worker, NULL);
-    return 0;
+    return err_up(r);
 }
 
-static int load_called(struct apply *a, const char *name, bool inactive_too, struct loaded **out)
+/* A machine that was installed again has two records. From level 3 on its name means the connected
+ * one, except for a removal: there the operator more likely means the other. */
+static int load_called(struct apply *a, const char *name, bool is_removal, struct loaded **out)
 {
-    struct called called = {.name = name, .inactive_too = inactive_too};
+    struct called called = {.name = name, .inactive_too = is_removal};
+    uint32_t level = 0;
     int r = table_all_workers(a->txn, 0, each_worker, &called);
 
+    if (r == 0 && called.count > 1 && called.connected_count == 1 && !is_removal)
+        r = apply_level(a, &level);
     if (r < 0)
         return err_up(r);
+    if (level >= 3)
+        return err_up(load_worker(a, called.connected_seq, out));
     if (called.count == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                             "there is no worker \"%.64s\"", name);
