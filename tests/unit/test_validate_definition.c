@@ -255,6 +255,10 @@ static const struct {
      "No Fargate configuration exists for given values."},
     {"'memory':32", ",'runtimePlatform':{'operatingSystemFamily':'WINDOWS_SERVER_2022_CORE'}",
      CLIENT, "runtimePlatform.operatingSystemFamily"},
+    {"'memory':32",
+     ",'runtimePlatform':{'operatingSystemFamily':'WINDOWS_SERVER_2022_CORE'},"
+     "'volumes':[{'name':'data','host':{'sourcePath':'C:\\\\data'}}]",
+     CLIENT, "runtimePlatform.operatingSystemFamily other than LINUX (Windows"},
     {"'memory':32", ",'tags':[{'key':''}]", PARAMETER, "Tag key can not be blank."},
 };
 

@@ -233,17 +233,14 @@ static void check_compatibility(struct check *check, const Ecs__RegisterTaskDefi
         check_client(check, "Fargate only supports pid mode 'task'.");
 }
 
-/* What no worker can provide. */
-static void check_isolation(struct check *check, const Ecs__RegisterTaskDefinitionRequest *spec)
+/* Checked first, since a definition for Windows has paths that are wrong for Linux too. */
+static void check_platform(struct check *check, const Ecs__RuntimePlatform *platform)
 {
-    const Ecs__RuntimePlatform *platform = spec->runtime_platform;
-
-    check_unsupported(check,
-                      platform && platform->has_operating_system_family &&
-                          platform->operating_system_family != ECS__OSFAMILY__VALUE__LINUX,
-                      "runtimePlatform.operatingSystemFamily other than LINUX");
-    for (size_t i = 0; i < spec->n_requires_compatibilities; i++)
-        check_compatibility(check, spec, spec->requires_compatibilities[i]);
+    check_unsupported(
+        check,
+        platform && platform->has_operating_system_family &&
+            platform->operating_system_family != ECS__OSFAMILY__VALUE__LINUX,
+        "runtimePlatform.operatingSystemFamily other than LINUX (Windows containers)");
 }
 
 void validate_register_task_definition(struct check *check, const void *message)
@@ -256,11 +253,13 @@ void validate_register_task_definition(struct check *check, const void *message)
         check_client(check, "Family is longer than %u.", LIMIT_NAME_CHARS);
     else if (!name_is_valid(request->family))
         check_client(check, "Family contains invalid characters.");
+    check_platform(check, request->runtime_platform);
     check_volumes(check, request);
     check_containers(check, request);
     check_size(check, request);
     check_share(check, request);
-    check_isolation(check, request);
+    for (size_t i = 0; i < request->n_requires_compatibilities; i++)
+        check_compatibility(check, request, request->requires_compatibilities[i]);
     check_unsupported_fields(check, &request->base, "", unsupported_of_definition,
                              sizeof unsupported_of_definition /
                                  sizeof unsupported_of_definition[0]);
