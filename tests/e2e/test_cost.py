@@ -53,6 +53,10 @@ def test_costs_are_those_of_the_tasks_own_times(lab):
     assert "launch-type" in cost(lab, "--by", "team", code=2).stderr
     cost(lab, "prices", "set", "--currency", "eur", "--vcpu", "3600", "--gb", "360")  # 1 and 0.1 a second.
     assert "1800" in cost(lab, "prices", "set", "--spot", "--vcpu", "1800").stdout
+    assert "no worker is in the zone US-EAST-1A" in cost(lab, "prices", "set", "--zone", "US-EAST-1A", "--vcpu", "1").stderr
+    assert not cost(lab, "prices", "set", "--zone", "us-east-1a", "--gpu", "1").stderr
+    for zone in ("US-EAST-1A", "us-east-1a"):
+        cost(lab, "prices", "remove", "--zone", zone)
 
     advice, = wait_until("there is advice", lambda: report(lab, "advice", "--after", "1s", "--service=-idle").get("advice"))
     assert (advice["cpu"], advice["advisedCpu"]) == (1024, 128)

@@ -154,6 +154,23 @@ static size_t index_of(const json_t *prices, const json_t *price)
     return index;
 }
 
+/* The price is set all the same: workers may come later. */
+static void warn_of_unknown_zone(const struct options *options)
+{
+    json_t *answer = operate_ask(options->program, &options->operate, "ListZones", json_object());
+    const json_t *zone;
+    bool is_known = !answer;
+    size_t index;
+
+    json_array_foreach(json_object_get(answer, "zones"), index, zone) is_known |=
+        reply_text(zone, "name") && strcmp(reply_text(zone, "name"), options->zone) == 0;
+    if (!is_known)
+        verb_failed(options->program,
+                    "warning: no worker is in the zone %s; `cais zone list` shows the zones",
+                    options->zone);
+    json_decref(answer);
+}
+
 /* Changes a request of PutPrices, which has the present prices. False after printing why not. */
 typedef bool price_editor(const struct options *options, json_t *price, json_t *request);
 
@@ -171,6 +188,8 @@ static bool set_price(const struct options *options, json_t *price, json_t *requ
         verb_failed(options->program, "the first price needs --currency, such as EUR or USD");
         return false;
     }
+    if (options->zone)
+        warn_of_unknown_zone(options);
     if (known)
         json_object_update(known, price);
     else if (has_rate)
