@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "server/api/iam/unsupported.h"
 #include "server/base/log.h"
 #include "server/disk/encryption.h"
 #include "server/manager/backups/backups.h"
@@ -102,11 +103,29 @@ static struct https_config https_config(const struct manager *manager)
     };
 }
 
+static void log_unsupported(void *context, const char *owner, const char *policy, const char *key,
+                            bool denies)
+{
+    (void)context;
+    log_warning("policy.unsupported_key owner=\"%s\" policy=\"%s\" key=\"%s\" effect=%s", owner,
+                policy, key, denies ? "denies" : "none");
+}
+
+/* Older versions took policies that are refused now. */
+static void report_policies(struct env *env)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+
+    if (env_read(env, &txn) == 0)
+        (void)unsupported_policies_find(txn, log_unsupported, NULL);
+}
+
 static int open_api(struct manager *manager)
 {
     struct api_config config = api_config(manager);
     const struct https_config https = https_config(manager);
 
+    report_policies(config.env);
     config.https = &https;
     config.https_only = manager->options.https_only;
     config.listen = (const struct sockaddr *)&manager->doors.at[LISTENER_API];

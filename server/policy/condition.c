@@ -55,6 +55,7 @@ struct condition {
     enum quantifier quantifier;
     bool if_exists;
     const char *key;
+    const char *unsupported;       /* Its key or a variable's, if no request has that; or NULL. */
     const union operand *operands; /* For Null: truth. */
     size_t count;
 };
@@ -134,6 +135,19 @@ static bool parse_values(struct reading *reading, const char *name, json_t *json
     return true;
 }
 
+static bool has_globs(const struct condition *condition)
+{
+    return condition->comparison && (condition->comparison->type <= OPERAND_ARN ||
+                                     condition->comparison->type == OPERAND_BINARY);
+}
+
+static void each_key(const struct condition *condition, policy_key_seen *seen, void *context)
+{
+    seen(context, condition->key);
+    for (size_t n = 0; n < condition->count && has_globs(condition); n++)
+        glob_each_key(&condition->operands[n].glob, seen, context);
+}
+
 static size_t count_tests(json_t *json)
 {
     const char *name;
@@ -166,6 +180,7 @@ static bool parse_tests(struct reading *reading, const char *name, json_t *tests
             return refuse(reading, "there is no condition key \"%.128s\"", key);
         if (!parse_values(reading, name, values, condition))
             return false;
+        each_key(condition, key_note_unsupported, &condition->unsupported);
     }
     return true;
 }
@@ -189,21 +204,18 @@ bool conditions_parse(struct reading *reading, json_t *json, struct conditions *
     return true;
 }
 
-static bool has_globs(const struct condition *condition)
-{
-    return condition->comparison && (condition->comparison->type <= OPERAND_ARN ||
-                                     condition->comparison->type == OPERAND_BINARY);
-}
-
 void conditions_each_key(const struct conditions *conditions, policy_key_seen *seen, void *context)
 {
-    for (size_t i = 0; i < conditions->count; i++) {
-        const struct condition *condition = &conditions->items[i];
+    for (size_t i = 0; i < conditions->count; i++)
+        each_key(&conditions->items[i], seen, context);
+}
 
-        seen(context, condition->key);
-        for (size_t n = 0; n < condition->count && has_globs(condition); n++)
-            glob_each_key(&condition->operands[n].glob, seen, context);
-    }
+const char *conditions_unsupported_key(const struct conditions *conditions)
+{
+    for (size_t i = 0; i < conditions->count; i++)
+        if (conditions->items[i].unsupported)
+            return conditions->items[i].unsupported;
+    return NULL;
 }
 
 /* ---- deciding */
@@ -259,10 +271,22 @@ static bool holds(const struct condition *condition, const struct policy_questio
     return needs_all;
 }
 
-bool conditions_hold(const struct conditions *conditions, const struct policy_question *question)
+/* Requests to other services lack the key in AWS as well. */
+static bool is_undecidable(const struct condition *condition,
+                           const struct policy_question *question)
 {
-    for (size_t i = 0; i < conditions->count; i++)
-        if (!holds(&conditions->items[i], question))
+    return condition->unsupported && key_is_of_service(condition->unsupported, question->action) &&
+           !key_of_question(question, condition->unsupported);
+}
+
+bool conditions_hold(const struct conditions *conditions, const struct policy_question *question,
+                     bool fail_closed)
+{
+    for (size_t i = 0; i < conditions->count; i++) {
+        const struct condition *condition = &conditions->items[i];
+
+        if (!(fail_closed && is_undecidable(condition, question)) && !holds(condition, question))
             return false;
+    }
     return true;
 }

@@ -19,5 +19,10 @@ bool conditions_parse(struct reading *reading, json_t *json, struct conditions *
 /* Tell each key that they name, also as a variable. */
 void conditions_each_key(const struct conditions *conditions, policy_key_seen *seen, void *context);
 
-/* Whether all of them hold for the question. */
-bool conditions_hold(const struct conditions *conditions, const struct policy_question *question);
+/* The first unsupported key that they name (keys.h), or NULL. Borrowed. */
+const char *conditions_unsupported_key(const struct conditions *conditions);
+
+/* Whether all of them hold for the question. fail_closed: one that cannot be decided, since its key
+ * is unsupported, holds. */
+bool conditions_hold(const struct conditions *conditions, const struct policy_question *question,
+                     bool fail_closed);

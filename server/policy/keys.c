@@ -77,6 +77,117 @@ static const char *const of_s3[] = {
     "x-amz-storage-class",
 };
 
+/* The services that Cais serves, but for S3. */
+static const char *const served[] = {
+    "acm",
+    "application-autoscaling",
+    "cais",
+    "cloudtrail",
+    "cloudwatch",
+    "codedeploy",
+    "ec2",
+    "ecr",
+    "ecs",
+    "elasticloadbalancing",
+    "events",
+    "fis",
+    "iam",
+    "logs",
+    "scheduler",
+    "secretsmanager",
+    "servicediscovery",
+    "sns",
+    "sqs",
+    "ssm",
+    "sts",
+};
+
+/* Their keys that requests have here (server/api/access.h). */
+static const char *const supported[] = {
+    "application-autoscaling:scalable-dimension",
+    "application-autoscaling:service-namespace",
+    "cloudwatch:AlarmActions",
+    "cloudwatch:namespace",
+    "ec2:AllocationId",
+    "ec2:AvailabilityZone",
+    "ec2:CreateAction",
+    "ec2:InternetGatewayID",
+    "ec2:NetworkAclID",
+    "ec2:Region",
+    "ec2:ResourceTag/",
+    "ec2:RouteTableID",
+    "ec2:SecurityGroupID",
+    "ec2:SubnetID",
+    "ec2:Tenancy",
+    "ec2:Vpc",
+    "ec2:VpcID",
+    "ecr:ResourceTag/",
+    "ecs:CreateAction",
+    "ecs:ResourceTag/",
+    "ecs:account-setting",
+    "ecs:auto-assign-public-ip",
+    "ecs:capacity-provider",
+    "ecs:cluster",
+    "ecs:compute-compatibility",
+    "ecs:container-instances",
+    "ecs:container-name",
+    "ecs:enable-ebs-volumes",
+    "ecs:enable-ecs-managed-tags",
+    "ecs:enable-execute-command",
+    "ecs:enable-service-connect",
+    "ecs:enable-vpc-lattice",
+    "ecs:namespace",
+    "ecs:privileged",
+    "ecs:propagate-tags",
+    "ecs:service",
+    "ecs:subnet",
+    "ecs:task",
+    "ecs:task-cpu",
+    "ecs:task-definition",
+    "ecs:task-memory",
+    "elasticloadbalancing:CreateAction",
+    "elasticloadbalancing:ListenerProtocol",
+    "elasticloadbalancing:ResourceTag/",
+    "elasticloadbalancing:Scheme",
+    "elasticloadbalancing:SecurityGroup",
+    "elasticloadbalancing:SecurityPolicy",
+    "elasticloadbalancing:Subnet",
+    "events:TargetArn",
+    "events:creatorAccount",
+    "events:detail-type",
+    "events:detail.eventTypeCode",
+    "events:detail.service",
+    "events:detail.userIdentity.principalId",
+    "events:eventBusInvocation",
+    "events:source",
+    "iam:AWSServiceName",
+    "iam:PassedToService",
+    "iam:PermissionsBoundary",
+    "iam:PolicyARN",
+    "iam:ResourceTag/",
+    "secretsmanager:Description",
+    "secretsmanager:ForceDeleteWithoutRecovery",
+    "secretsmanager:Name",
+    "secretsmanager:RecoveryWindowInDays",
+    "secretsmanager:ResourceTag/",
+    "secretsmanager:SecretId",
+    "secretsmanager:VersionId",
+    "secretsmanager:VersionStage",
+    "servicediscovery:NamespaceArn",
+    "servicediscovery:NamespaceName",
+    "servicediscovery:ServiceArn",
+    "servicediscovery:ServiceCreatedByAccount",
+    "servicediscovery:ServiceName",
+    "sns:Endpoint",
+    "sns:Protocol",
+    "ssm:Overwrite",
+    "ssm:Policies",
+    "ssm:Recursive",
+    "ssm:resourceTag/",
+    "sts:ExternalId",
+    "sts:RoleSessionName",
+};
+
 static bool is_in(const char *const *list, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
@@ -102,6 +213,34 @@ bool key_is_known(const char *name)
         return is_in(of_s3, sizeof of_s3 / sizeof *of_s3, colon + 1);
     return strncasecmp(name, "aws:", 4) != 0 ||
            is_in(global, sizeof global / sizeof *global, colon + 1);
+}
+
+bool key_is_of_service(const char *name, const char *action)
+{
+    size_t len = strcspn(action, ":");
+
+    return strncasecmp(name, action, len) == 0 && name[len] == ':';
+}
+
+bool key_is_unsupported(const char *name)
+{
+    for (size_t i = 0; i < sizeof served / sizeof *served; i++)
+        if (key_is_of_service(name, served[i]))
+            return !is_in(supported, sizeof supported / sizeof *supported, name);
+    return false;
+}
+
+void key_note_unsupported(void *context, const char *key)
+{
+    const char **first = context;
+
+    if (!*first && key_is_unsupported(key))
+        *first = key;
+}
+
+const char *key_supported_at(size_t index)
+{
+    return index < sizeof supported / sizeof *supported ? supported[index] : NULL;
 }
 
 const struct policy_key *key_of_question(const struct policy_question *question, const char *name)

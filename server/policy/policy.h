@@ -50,6 +50,14 @@ void policy_free(struct policy *policy);
 typedef void policy_key_seen(void *context, const char *key);
 void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *context);
 
+/* The first condition key of a served service that a document names and that no request has here;
+ * NULL: there is none. Borrowed from the policy. New documents with one are refused. Stored ones
+ * are still parsed, and such a condition holds in a Deny for all actions of the key's service. */
+const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only);
+
+/* The first unique id that stands for a deleted user or role in a Principal, or NULL. Borrowed. */
+const char *policy_deleted_principal(const struct policy *policy);
+
 /* The number of characters without white space, which is what IAM's quotas count. */
 size_t policy_chars(const struct policy *policy);
 
@@ -76,6 +84,7 @@ struct policy_question {
     const char *resource; /* An ARN, or "*" for actions that concern none. */
     const struct policy_key *keys;
     size_t key_count;
+    bool lenient; /* An unsupported key is just absent, in a Deny too: apply below level 3. */
 };
 
 /* ---- the policies that apply to it */
@@ -122,6 +131,7 @@ struct policy_decision {
                                       the set. */
     size_t statement;              /* Its statement, from 1; 0 if `by` is NULL. */
     const char *sid;               /* That statement's Sid, or NULL. Borrowed from the policy. */
+    const char *unsupported_key;   /* Of a statement that denied, if it has one. Borrowed too. */
 };
 
 /* Decide. Allocates nothing. The same question to the same policies has the same answer. */

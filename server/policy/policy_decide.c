@@ -63,7 +63,8 @@ static enum consent applies(const struct statement *statement, enum policy_kind 
         return CONSENT_NONE;
     if (kind != POLICY_IDENTITY)
         consent = principals_name(&statement->principals, &question->principal);
-    if (consent == CONSENT_NONE || !conditions_hold(&statement->conditions, question))
+    if (consent == CONSENT_NONE || !conditions_hold(&statement->conditions, question,
+                                                    statement->is_deny && !question->lenient))
         return CONSENT_NONE;
     return consent;
 }
@@ -105,6 +106,8 @@ static void decide(struct part *part, enum policy_verdict verdict, const struct 
     part->decision.by = by;
     part->decision.statement = (size_t)(statement - by->policy->statements) + 1;
     part->decision.sid = statement->sid;
+    if (statement->is_deny)
+        part->decision.unsupported_key = conditions_unsupported_key(&statement->conditions);
 }
 
 /* Ask a part's policies, one of which suffices to allow. Returns whether one denies. */
@@ -194,6 +197,8 @@ void policy_decide(const struct policy_set *set, const struct policy_question *q
     for (int i = 0; i < POLICY_PARTS; i++)
         if (denies(&parts[i], &asked)) {
             *out = parts[i].decision;
+            if (question->lenient)
+                out->unsupported_key = NULL;
             return;
         }
     *out = deciding(parts)->decision;

@@ -20,6 +20,9 @@ static void name_statement(const struct policy_decision *decision, struct buffer
         buffer_append_text(out, decision->sid);
     else
         buffer_append_format(out, "%zu", decision->statement);
+    if (decision->unsupported_key)
+        buffer_append_format(out, ", whose condition key %s is not supported",
+                             decision->unsupported_key);
 }
 
 void policy_explain(const struct policy_question *question, const struct policy_decision *decision,

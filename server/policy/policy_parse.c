@@ -8,6 +8,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/limits/access.h"
+#include "server/policy/keys.h"
 #include "server/policy/policy_inner.h"
 #include "server/policy/reading.h"
 
@@ -309,6 +310,27 @@ void policy_each_key(const struct policy *policy, policy_key_seen *seen, void *c
             glob_each_key(&statement->resources.items[n], seen, context);
         conditions_each_key(&statement->conditions, seen, context);
     }
+}
+
+const char *policy_unsupported_key(const struct policy *policy, bool in_deny_only)
+{
+    const char *key = NULL;
+
+    if (!in_deny_only)
+        policy_each_key(policy, key_note_unsupported, &key);
+    for (size_t i = 0; i < policy->count && !key; i++)
+        if (policy->statements[i].is_deny)
+            key = conditions_unsupported_key(&policy->statements[i].conditions);
+    return key;
+}
+
+const char *policy_deleted_principal(const struct policy *policy)
+{
+    const char *id = NULL;
+
+    for (size_t i = 0; i < policy->count && !id; i++)
+        id = principals_deleted(&policy->statements[i].principals);
+    return id;
 }
 
 size_t policy_chars(const struct policy *policy)

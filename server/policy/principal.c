@@ -12,6 +12,7 @@ enum principal_kind {
     ACCOUNT, /* text: its id. */
     ENTITY,  /* A user, role or session; text: its ARN. */
     SERVICE, /* text: its name. */
+    DELETED, /* A user or role that is gone, so nobody; text: its unique id. */
 };
 
 struct principal {
@@ -63,6 +64,10 @@ static bool parse_aws(struct reading *reading, const char *text, struct principa
     }
     if (strpbrk(text, "*?"))
         return refuse(reading, "Principal \"%.128s\": a wildcard stands alone or not at all", text);
+    if (reading->kind == POLICY_TRUST && (begins_with(text, "AIDA") || begins_with(text, "AROA"))) {
+        out->kind = DELETED;
+        return true;
+    }
     rest = behind_account(text, "iam", &account);
     if (rest && strcmp(rest, "root") == 0) {
         id = reading_take(reading, ACCOUNT_CHARS + 1, 1);
@@ -144,6 +149,14 @@ bool principals_parse(struct reading *reading, const char *name, json_t *json,
     return true;
 }
 
+const char *principals_deleted(const struct principals *principals)
+{
+    for (size_t i = 0; i < principals->count; i++)
+        if (principals->items[i].kind == DELETED)
+            return principals->items[i].text;
+    return NULL;
+}
+
 /* ---- deciding */
 
 /* Whether the account of an ARN is this one. */
@@ -177,6 +190,8 @@ static enum consent consent_of(const struct principal *named, const struct polic
         return is_same(named->text, asking->arn) ? CONSENT_DIRECT : CONSENT_NONE;
     case SERVICE:
         return is_same(named->text, asking->service) ? CONSENT_DIRECT : CONSENT_NONE;
+    case DELETED:
+        break;
     }
     return CONSENT_NONE;
 }

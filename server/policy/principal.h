@@ -27,6 +27,9 @@ enum consent {
 bool principals_parse(struct reading *reading, const char *name, json_t *json,
                       struct principals *out);
 
+/* The first unique id that stands for a deleted user or role, or NULL. Borrowed. */
+const char *principals_deleted(const struct principals *principals);
+
 /* How a statement is about the principal; CONSENT_NONE: not at all. */
 enum consent principals_name(const struct principals *principals,
                              const struct policy_principal *principal);

@@ -7,11 +7,6 @@
 
 #define NAME_SIGNS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_"
 
-bool text_same(const char *text, const char *other)
-{
-    return strcmp(text_or(text, ""), text_or(other, "")) == 0;
-}
-
 bool events_name_is_valid(const char *name)
 {
     size_t len = name ? strspn(name, NAME_SIGNS) : 0;

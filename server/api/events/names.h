@@ -7,6 +7,7 @@
 
 #include "proto/state.pb-c.h"
 #include "server/api/events/quotas.h"
+#include "server/api/text.h"
 
 #define DEFAULT_BUS         "default" /* The only one. */
 #define DEFAULT_GROUP       "default"
@@ -14,15 +15,6 @@
 #define SCHEDULER_PRINCIPAL "scheduler.amazonaws.com"
 #define STATE_ENABLED       "ENABLED"
 #define STATE_DISABLED      "DISABLED"
-
-/* A member of a request, or `fallback` if it is absent or empty. */
-static inline const char *text_or(const char *text, const char *fallback)
-{
-    return text && *text ? text : fallback;
-}
-
-/* Whether two members say the same. One that is absent is like an empty one. */
-bool text_same(const char *text, const char *other);
 
 /* 1 to 64 letters, digits, '.', '-' and '_'. NULL is not valid. */
 bool events_name_is_valid(const char *name);

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "proto/base/hex.h"
+#include "server/api/access.h"
 #include "server/api/sqs/apply.h"
 #include "server/api/sqs/content.h"
 #include "server/api/sqs/send_write.h"
+#include "server/api/text.h"
 #include "server/policy/policy.h"
 
 /* What has come of a message: a problem, or its id. Texts live until the command ends. */
@@ -264,7 +266,8 @@ static bool lets_send(const State__Settings *settings, const State__Queue *queue
         .action = "sqs:SendMessage",
         .resource = arn,
         .keys = keys,
-        .key_count = sizeof keys / sizeof *keys};
+        .key_count = sizeof keys / sizeof *keys,
+        .lenient = settings->level < LEVEL_STRICT_POLICIES};
     struct policy_decision decision;
 
     if (!*queue->policy)

@@ -12,6 +12,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/iam/api.h"
+#include "server/api/iam/unsupported.h"
 #include "server/api/sns/api.h"
 #include "server/api/sqs/api.h"
 #include "server/base/log.h"
@@ -80,6 +81,7 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
                    ProtobufCMessage **out, Command__Problem **out_problem)
 {
     scope(message_free) ProtobufCMessage *request = NULL;
+    Command__Problem *unsupported;
     int r;
 
     if (protocols[protocol].parse(operation, asked, &request, out_problem) == JSON_REFUSED)
@@ -97,6 +99,11 @@ int operation_read(const struct operation *operation, enum api_protocol protocol
         *out = steal(request);
     if (r != 0)
         return RENDER_PROBLEM;
+    unsupported = unsupported_policy_problem(request);
+    if (unsupported) {
+        *out_problem = unsupported;
+        return RENDER_PROBLEM;
+    }
     if (request->descriptor == &ecs__update_service_request__descriptor)
         cleared_fields_mark((Ecs__UpdateServiceRequest *)request);
     if (request->descriptor == &ecs__register_task_definition_request__descriptor)

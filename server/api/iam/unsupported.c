@@ -1,0 +1,171 @@
+#include "server/api/iam/unsupported.h"
+
+#include <string.h>
+
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/codec/problem.h"
+#include "proto/iam.pb-c.h"
+#include "proto/sns.pb-c.h"
+#include "proto/sqs.pb-c.h"
+#include "proto/sts.pb-c.h"
+#include "server/api/access.h"
+#include "server/api/iam/names.h"
+#include "server/api/iam/tables.h"
+#include "server/api/sns/attributes.h"
+#include "server/api/sns/tables.h"
+#include "server/api/sqs/errors.h"
+#include "server/api/sqs/tables.h"
+#include "server/api/text.h"
+
+/* Gives; NULL: there is no document, or it is malformed. */
+static struct policy *parse(const char *document, enum policy_kind kind)
+{
+    scope(text_free) char *why = NULL;
+    struct policy *policy = NULL;
+
+    if (text_or(document, NULL))
+        policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &why);
+    return policy;
+}
+
+/* ---- new ones */
+
+/* Gives why a document may not be stored; NULL: it may. */
+static char *refusal(const char *document, enum policy_kind kind)
+{
+    scope(policy_free) struct policy *policy = parse(document, kind);
+    const char *key = policy ? policy_unsupported_key(policy, false) : NULL;
+    const char *id = policy ? policy_deleted_principal(policy) : NULL;
+
+    if (key)
+        return mem_format("The condition key \"%.128s\" is not supported: no request has it here.",
+                          key);
+    return id ? mem_format("Invalid principal in policy: \"%.128s\" is the unique id of a deleted "
+                           "user or role. Name an ARN.",
+                           id)
+              : NULL;
+}
+
+/* A name may come twice in a form. */
+static char *attributes_refusal(Ecs__MapEntry *const *entries, size_t count)
+{
+    char *why = NULL;
+
+    for (size_t i = 0; i < count && !why; i++)
+        if (text_same(entries[i]->key, "Policy"))
+            why = refusal(entries[i]->value, POLICY_RESOURCE);
+    return why;
+}
+
+#define ATTRIBUTES_REFUSAL(type, request)                                                          \
+    attributes_refusal(((const type *)(request))->attributes,                                      \
+                       ((const type *)(request))->n_attributes)
+
+static Command__Problem *queue_policy_problem(const ProtobufCMessage *request)
+{
+    scope(text_free) char *why = NULL;
+
+    if (request->descriptor == &sqs__create_queue_request__descriptor)
+        why = ATTRIBUTES_REFUSAL(Sqs__CreateQueueRequest, request);
+    if (request->descriptor == &sqs__set_queue_attributes_request__descriptor)
+        why = ATTRIBUTES_REFUSAL(Sqs__SetQueueAttributesRequest, request);
+    return why ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
+                               why)
+               : NULL;
+}
+
+Command__Problem *unsupported_policy_problem(const ProtobufCMessage *request)
+{
+    const ProtobufCMessageDescriptor *type = request->descriptor;
+    Command__ErrorCode code = COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY;
+    scope(text_free) char *why = NULL;
+
+    if (type == &sns__create_topic_request__descriptor) {
+        why = ATTRIBUTES_REFUSAL(Sns__CreateTopicRequest, request);
+        code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
+    } else if (type == &sns__set_topic_attributes_request__descriptor) {
+        if (text_same(access_text_in(request, "attribute_name"), "Policy"))
+            why = refusal(access_text_in(request, "attribute_value"), POLICY_RESOURCE);
+        code = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER;
+    } else if (type == &sts__assume_role_request__descriptor) {
+        why = refusal(access_text_in(request, "policy"), POLICY_IDENTITY);
+        code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
+    } else if (type == &iam__create_role_request__descriptor) {
+        why = refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST);
+    } else if (type == &iam__update_assume_role_policy_request__descriptor) {
+        why = refusal(access_text_in(request, "policy_document"), POLICY_TRUST);
+    } else {
+        why = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY);
+    }
+    return why ? problem_new(code, "%s", why) : queue_policy_problem(request);
+}
+
+/* ---- stored ones */
+
+struct search {
+    unsupported_policy_seen *seen;
+    void *context;
+};
+
+static int inspect(const struct search *search, const char *word, const char *owner,
+                   const char *name, const char *document, enum policy_kind kind)
+{
+    scope(policy_free) struct policy *policy = parse(document, kind);
+    const char *key = policy ? policy_unsupported_key(policy, false) : NULL;
+    const char *denying = key ? policy_unsupported_key(policy, true) : NULL;
+    scope(text_free) char *whose = key ? mem_format("%s %s", word, owner) : NULL;
+
+    if (key)
+        search->seen(search->context, whose, name, text_or(denying, key), denying != NULL);
+    return WALK_ON;
+}
+
+static int inspect_identity(void *context, const State__Identity *record)
+{
+    const char *word = identity_word(record->kind);
+
+    for (size_t i = 0; i < record->n_policies; i++)
+        inspect(context, word, record->name, record->policies[i]->name,
+                record->policies[i]->document, POLICY_IDENTITY);
+    return inspect(context, word, record->name, "trust policy", record->trust_policy, POLICY_TRUST);
+}
+
+static int inspect_managed(void *context, const State__ManagedPolicy *record)
+{
+    for (size_t i = 0; i < record->n_versions; i++) {
+        scope(text_free) char *version = mem_format("v%u", record->versions[i]->number);
+
+        if (record->versions[i]->number == record->default_version)
+            inspect(context, "policy", record->name, version, record->versions[i]->document,
+                    POLICY_IDENTITY);
+    }
+    return WALK_ON;
+}
+
+static int inspect_queue(void *context, const State__Queue *queue)
+{
+    return inspect(context, "queue", queue->name, "Policy", queue->policy, POLICY_RESOURCE);
+}
+
+static int inspect_topic(void *context, const State__Topic *topic)
+{
+    return inspect(context, "topic", topic->name, "Policy",
+                   attributes_get(topic->attributes, topic->n_attributes, "Policy"),
+                   POLICY_RESOURCE);
+}
+
+int unsupported_policies_find(struct txn *txn, unsupported_policy_seen *seen, void *context)
+{
+    struct search search = {seen, context};
+    int r = table_managed_policies(txn, "", inspect_managed, &search);
+
+    for (State__IdentityKind kind = STATE__IDENTITY_KIND__IDENTITY_USER;
+         kind <= STATE__IDENTITY_KIND__IDENTITY_ROLE && r == 0; kind++)
+        r = table_identities(txn, kind, "", inspect_identity, &search);
+    if (r == 0)
+        r = table_queues(txn, "", "", inspect_queue, &search);
+    if (r == 0)
+        r = table_topics(txn, "", inspect_topic, &search);
+    return err_up(r);
+}
