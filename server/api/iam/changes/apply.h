@@ -79,3 +79,6 @@ int rename_in_members(struct apply *a, const char *before, const char *now);
 int count_keys(struct apply *a, const char *user, size_t *out);
 /* Has the group a member? */
 int has_members(struct apply *a, const char *group, bool *out);
+/* A user has another ARN from now on, or a user or role was deleted (now NULL): rewrite the trust
+ * policies that name it (trust.c). */
+int trust_follow(struct apply *a, const State__Identity *before, const State__Identity *now);

@@ -184,7 +184,8 @@ int change_delete_linked_role(struct apply *a, const char *id, const void *reque
     response.deletion_task_id =
         (char *)apply_text(a, "task%s%s/%s", record->path, record->name, id);
     apply_answer(a, &response.base);
-    return err_up(drop_identity(a, record));
+    r = drop_identity(a, record);
+    return r < 0 ? err_up(r) : err_up(trust_follow(a, record, NULL));
 }
 
 /* ---- changes */
@@ -210,13 +211,14 @@ static int rename_identity(struct apply *a, State__Identity *record, const char 
 int change_update_identity(struct apply *a, const char *id, const void *request)
 {
     const char *path = iam_text(request, "new_path");
-    scope(identity_record_free) State__Identity *record = NULL;
+    scope(identity_record_free) State__Identity *record = NULL, *before = NULL;
     const char *name;
     int r = find_identity(a, request, &record);
 
     (void)id;
     if (r != 0)
         return out_up(r);
+    before = (State__Identity *)message_copy(&record->base);
     name =
         iam_text(request, record->kind == STATE__IDENTITY_KIND__IDENTITY_USER ? "new_user_name"
                                                                               : "new_group_name");
@@ -227,7 +229,8 @@ int change_update_identity(struct apply *a, const char *id, const void *request)
     if (path && *path)
         text_set(&record->path, path);
     answer_done(a, request);
-    return err_up(keep_identity(a, record));
+    r = keep_identity(a, record);
+    return r < 0 ? err_up(r) : err_up(trust_follow(a, before, record));
 }
 
 int change_update_role(struct apply *a, const char *id, const void *message)
@@ -388,5 +391,7 @@ int change_delete_identity(struct apply *a, const char *id, const void *request)
     if (record->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
         r = remember_role(a, record);
     answer_done(a, request);
-    return r < 0 ? err_up(r) : err_up(drop_identity(a, record));
+    if (r >= 0)
+        r = drop_identity(a, record);
+    return r < 0 ? err_up(r) : err_up(trust_follow(a, record, NULL));
 }

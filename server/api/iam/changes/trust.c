@@ -1,0 +1,112 @@
+/*
+ * Trust policies name users and roles by ARN, and mean those who have the ARN now. As in AWS, the
+ * ARN of a deleted one is replaced by its unique id, which stands for nobody, and that of a renamed
+ * one by the new ARN.
+ */
+#include <jansson.h>
+#include <string.h>
+
+#include "server/api/access.h"
+#include "server/api/iam/changes/apply.h"
+#include "server/api/iam/names.h"
+#include "server/api/text.h"
+
+SCOPED(json_t *, json_decref);
+
+struct rewrite {
+    const char *arn, *replacement;
+    const char *sessions; /* Of a role: what the ARNs of its sessions begin with. Else NULL. */
+    State__Identity **changed;
+    size_t changed_count;
+};
+
+/* A list, or one value in place of it. NULL: there are no more. */
+static json_t *item_at(json_t *json, size_t index)
+{
+    if (json_is_array(json))
+        return json_array_get(json, index);
+    return index == 0 ? json : NULL;
+}
+
+static bool rewrite_principal(const struct rewrite *rewrite, json_t *principal)
+{
+    const char *text = text_or(json_string_value(principal), "");
+    size_t len = rewrite->sessions ? strlen(rewrite->sessions) : 0;
+    scope(text_free) char *now = NULL;
+
+    if (strcmp(text, rewrite->arn) == 0)
+        now = mem_string(rewrite->replacement);
+    else if (len > 0 && strncmp(text, rewrite->sessions, len) == 0)
+        now = mem_format("%s:%s", rewrite->replacement, text + len);
+    return now && json_string_set(principal, now) == 0;
+}
+
+/* Gives; NULL: the document does not name the identity. */
+static char *rewrite_document(const struct rewrite *rewrite, const char *document)
+{
+    const char *begin = strchr(document, '{'); /* After a byte order mark. */
+    scope(json_decref) json_t *json = begin ? json_loads(begin, 0, NULL) : NULL;
+    json_t *statements = json_object_get(json, "Statement"), *statement, *principal;
+    bool changed = false;
+
+    for (size_t i = 0; (statement = item_at(statements, i)); i++) {
+        json_t *principals = json_object_get(json_object_get(statement, "Principal"), "AWS");
+
+        for (size_t n = 0; (principal = item_at(principals, n)); n++)
+            changed |= rewrite_principal(rewrite, principal);
+    }
+    return changed ? json_dumps(json, JSON_COMPACT) : NULL;
+}
+
+/* Parsing is dear. A document without escapes has what it names as it is. */
+static bool may_name(const struct rewrite *rewrite, const char *document)
+{
+    return strchr(document, '\\') || strstr(document, rewrite->arn) ||
+           (rewrite->sessions && strstr(document, rewrite->sessions));
+}
+
+static int rewrite_role(void *context, const State__Identity *role)
+{
+    struct rewrite *rewrite = context;
+    char *document = may_name(rewrite, role->trust_policy)
+                         ? rewrite_document(rewrite, role->trust_policy)
+                         : NULL;
+    State__Identity *copy;
+
+    if (!document)
+        return WALK_ON;
+    copy = (State__Identity *)message_copy(&role->base);
+    message_set_text(&copy->trust_policy, document);
+    rewrite->changed =
+        message_room(rewrite->changed, rewrite->changed_count, sizeof(State__Identity *));
+    rewrite->changed[rewrite->changed_count++] = copy;
+    return WALK_ON;
+}
+
+int trust_follow(struct apply *a, const State__Identity *before, const State__Identity *now)
+{
+    scope(text_free) char *arn = NULL, *new_arn = NULL;
+    const State__Settings *settings;
+    struct rewrite rewrite = {0};
+    int r = apply_settings(a, &settings);
+
+    if (r < 0 || settings->level < LEVEL_STRICT_POLICIES ||
+        before->kind == STATE__IDENTITY_KIND__IDENTITY_GROUP)
+        return err_up(r);
+    rewrite.arn = arn = identity_arn(settings, before);
+    new_arn = now ? identity_arn(settings, now) : NULL;
+    rewrite.replacement = now ? new_arn : before->id;
+    if (before->kind == STATE__IDENTITY_KIND__IDENTITY_ROLE)
+        rewrite.sessions =
+            apply_text(a, "arn:aws:sts::%s:assumed-role/%s/", settings->account, before->name);
+    if (strcmp(rewrite.arn, rewrite.replacement) != 0)
+        r = table_identities(a->txn, STATE__IDENTITY_KIND__IDENTITY_ROLE, "", rewrite_role,
+                             &rewrite);
+    for (size_t i = 0; i < rewrite.changed_count; i++) {
+        if (r == 0)
+            r = keep_identity(a, rewrite.changed[i]);
+        identity_record_free(rewrite.changed[i]);
+    }
+    free(rewrite.changed);
+    return err_up(r);
+}
