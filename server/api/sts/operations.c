@@ -18,6 +18,7 @@ static const struct operation operations[] = {
 static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "ValidationException"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "MalformedPolicyDocument"},
+    {NULL, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED, "PackedPolicyTooLarge"},
     {NULL, COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN, "MissingAuthenticationToken"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INCOMPLETE_SIGNATURE, "IncompleteSignature"},
     {NULL, COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE, "SignatureDoesNotMatch"},

@@ -88,7 +88,7 @@ int render_get_session_token(struct render *render)
     Sts__GetSessionTokenResponse *response = render->response;
     Sts__Session session = STS__SESSION__INIT;
 
-    if (strncmp(render->caller->key, SESSION_KEY_PREFIX, strlen(SESSION_KEY_PREFIX)) == 0)
+    if (render->session)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                              "Cannot call GetSessionToken with session credentials");
     session.key = (char *)(uintptr_t)render->caller->key;
@@ -174,6 +174,10 @@ int render_assume_role(struct render *render)
     describe(request, role, &session);
     r = issue(render, &session, seconds, &response->credentials);
     free(session.policy_arns);
+    if (r == 0 && strlen(response->credentials->session_token) > SESSION_TOKEN_BYTES)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                             "The session's policies and tags make a token of more than %d bytes.",
+                             SESSION_TOKEN_BYTES);
     response->assumed_role_user = user = mem_new(Sts__AssumedRoleUser);
     sts__assumed_role_user__init(user);
     user->assumed_role_id = mem_format("%s:%s", role->id, request->role_session_name);

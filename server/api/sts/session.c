@@ -25,7 +25,6 @@ enum {
     HEAD_BYTES = 1 + SALT_BYTES,
     TAG_BYTES = 16,
     KEY_BYTES = SHA256_DIGEST_LENGTH,
-    TOKEN_BYTES_MAX = 12288, /* More do not come in a request's head. */
 };
 
 static const char id_signs[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -160,8 +159,8 @@ int login_issue(const State__Settings *settings, const Sts__Session *session,
 
 static bool read_token(const char *token, struct buffer *out)
 {
-    return strnlen(token, TOKEN_BYTES_MAX + 1) <= TOKEN_BYTES_MAX && base64_read(token, out) &&
-           out->len >= HEAD_BYTES + TAG_BYTES && out->base[0] == VERSION;
+    return strnlen(token, SESSION_TOKEN_BYTES + 1) <= SESSION_TOKEN_BYTES &&
+           base64_read(token, out) && out->len >= HEAD_BYTES + TAG_BYTES && out->base[0] == VERSION;
 }
 
 static Sts__Session *open_token(const State__Settings *settings, const char *purpose,

@@ -16,6 +16,8 @@
 /* The beginning of a session's access key, by which it is told from those that last. */
 #define SESSION_KEY_PREFIX "ASIA"
 
+enum { SESSION_TOKEN_BYTES = 12288 }; /* More do not come in a request's head. */
+
 struct session_credentials {
     char key[ACCESS_KEY_ID_CHARS + 1];
     char secret[ACCESS_KEY_SECRET_CHARS + 1];

@@ -14,6 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/sigv4/signature.h"
 #include "server/api/iam/key_mark.h"
+#include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/sts/session.h"
 #include "server/base/log.h"
@@ -446,6 +447,12 @@ static Command__Problem *check_way(const struct exchange *exchange)
                        "endpoint is https:// and the same address.");
 }
 
+/* With these a session could outlast its end. AWS takes MFA for IAM's, which Cais does not have. */
+static bool needs_lasting_key(const struct operation *operation)
+{
+    return strcmp(operation->api->service, "iam") == 0 || operation->access == access_whole_cluster;
+}
+
 /* Some operations are not for every connection, nor for tasks, whatever policies say. */
 static Command__Problem *check_reach(const struct exchange *exchange, const Sts__Session *session)
 {
@@ -454,6 +461,8 @@ static Command__Problem *check_reach(const struct exchange *exchange, const Sts_
 
     if (operation->api->operators && session && session->task)
         why = "is for operators: the credentials of a task may not call it";
+    else if (session && !session->role && needs_lasting_key(operation))
+        why = "may not be called with the credentials of GetSessionToken";
     else if (operation->reach == REACH_SOCKET)
         why = "is answered on a manager's own socket only";
     else if (operation->reach == REACH_PRIVATE && !is_private(exchange->connection))
