@@ -1,5 +1,6 @@
 #include "server/api/access.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +13,8 @@
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/operation.h"
+#include "server/api/text.h"
+#include "server/policy/keys.h"
 
 void access_fini(struct access *access)
 {
@@ -109,6 +112,70 @@ size_t access_members(const struct access *access, const char *name, char *const
     return message_const_member(access->request, size_t, field->quantifier_offset);
 }
 
+struct values {
+    const char **texts;
+    size_t count;
+};
+
+/* A single value of a member that is no message. NULL: an empty text, or of another type. */
+static const char *value_text(struct access *access, const ProtobufCFieldDescriptor *field,
+                              const void *value)
+{
+    const ProtobufCEnumValue *named;
+
+    switch (field->type) {
+    case PROTOBUF_C_TYPE_STRING:
+        return text_or(*(char *const *)value, NULL);
+    case PROTOBUF_C_TYPE_BOOL:
+        return *(const protobuf_c_boolean *)value ? "true" : "false";
+    case PROTOBUF_C_TYPE_INT64:
+        return access_text(access, "%" PRId64, *(const int64_t *)value);
+    case PROTOBUF_C_TYPE_ENUM:
+        named = protobuf_c_enum_descriptor_get_value(field->descriptor, *(const int *)value);
+        return named ? named->name : NULL;
+    default:
+        return NULL;
+    }
+}
+
+static void find_values(struct access *access, const ProtobufCMessage *message, const char *path,
+                        struct values *out)
+{
+    const char *dot = strchr(path, '.');
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field_by_name(
+        message->descriptor, dot ? access_text(access, "%.*s", (int)(dot - path), path) : path);
+    const char *at;
+    size_t count = 1;
+
+    if (!field || !message_has(message, field))
+        return;
+    at = (const char *)message + field->offset;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        count = message_const_member(message, size_t, field->quantifier_offset);
+        at = message_const_member(message, char *, field->offset);
+    }
+    for (size_t i = 0; i < count; i++, at += message_value_size(field->type)) {
+        const char *text = dot ? NULL : value_text(access, field, at);
+
+        if (dot && field->type == PROTOBUF_C_TYPE_MESSAGE)
+            find_values(access, *(ProtobufCMessage *const *)(const void *)at, dot + 1, out);
+        if (text && out->texts)
+            out->texts[out->count] = text;
+        out->count += text != NULL;
+    }
+}
+
+size_t access_values(struct access *access, const char *path, const char *const **out)
+{
+    struct values counted = {0}, found = {0};
+
+    find_values(access, access->request, path, &counted);
+    found.texts = take(access, (counted.count + 1) * sizeof *found.texts);
+    find_values(access, access->request, path, &found);
+    *out = found.texts;
+    return found.count;
+}
+
 /* ---- needs */
 
 /* Room for keys grows by so many. */
@@ -127,15 +194,53 @@ static void copy_keys(struct access *access, const struct access_need *from, str
 
 struct access_need *access_action(struct access *access, const char *action, const char *resource)
 {
-    struct access_need *need = take(access, sizeof *need), **last = &access->needs;
+    struct access_need *need = take(access, sizeof *need);
 
     need->action = action;
     need->resource = resource;
     copy_keys(access, &access->request_keys, need);
-    while (*last)
-        last = &(*last)->next;
-    *last = need;
+    *(access->needs ? &access->last->next : &access->needs) = need;
+    access->last = need;
     return need;
+}
+
+struct access_need *access_instead(struct access *access, struct access_need *need,
+                                   const char *action, const char *resource)
+{
+    struct access_need *other = take(access, sizeof *other);
+
+    *other = (struct access_need){.action = action, .resource = resource, .instead = need->instead};
+    copy_keys(access, need, other);
+    need->instead = other;
+    return other;
+}
+
+const struct access_need *access_decide(const struct access_need *need,
+                                        const struct policy_set *set,
+                                        struct policy_question *question,
+                                        struct policy_decision *out)
+{
+    const struct access_need *deciding = NULL;
+    struct policy_question asked = *question;
+
+    for (; need; need = need->instead) {
+        struct policy_decision decision;
+
+        asked.action = need->action;
+        asked.resource = need->resource;
+        asked.keys = need->keys;
+        asked.key_count = need->key_count;
+        policy_decide(set, &asked, &decision);
+        if (!deciding || decision.verdict == POLICY_DENIED ||
+            (decision.verdict == POLICY_ALLOWED && out->verdict != POLICY_ALLOWED)) {
+            deciding = need;
+            *question = asked;
+            *out = decision;
+        }
+        if (decision.verdict == POLICY_DENIED)
+            break;
+    }
+    return deciding;
 }
 
 const char *access_own_action(struct access *access)
@@ -167,21 +272,29 @@ static struct policy_key *add_key(struct access *access, struct access_need *nee
     return &need->keys[need->key_count++];
 }
 
+void access_key_values(struct access *access, struct access_need *need, const char *name,
+                       const char *const *values, size_t count)
+{
+    struct policy_key *key;
+    const char **all;
+
+    if (count == 0)
+        return;
+    key = find_key(need, name);
+    if (!key)
+        key = add_key(access, need, name);
+    all = take(access, (key->count + count) * sizeof *all);
+    if (key->count > 0)
+        memcpy(all, key->values, key->count * sizeof *all);
+    memcpy(all + key->count, values, count * sizeof *all);
+    key->values = all;
+    key->count += count;
+}
+
 void access_key(struct access *access, struct access_need *need, const char *name,
                 const char *value)
 {
-    struct policy_key *key = value ? find_key(need, name) : NULL;
-    const char **values;
-
-    if (!value)
-        return;
-    if (!key)
-        key = add_key(access, need, name);
-    values = take(access, (key->count + 1) * sizeof *values);
-    if (key->count > 0)
-        memcpy(values, key->values, key->count * sizeof *values);
-    values[key->count++] = value;
-    key->values = values;
+    access_key_values(access, need, name, &value, value != NULL);
 }
 
 bool access_wants(const struct access *access, const char *name)
@@ -192,8 +305,51 @@ bool access_wants(const struct access *access, const char *name)
     return !access->wanted;
 }
 
+/* The services that have a key of their own for the tags of a resource. */
+static const char *const tag_keys[] = {
+    "ec2:ResourceTag/", "ecr:ResourceTag/",
+    "ecs:ResourceTag/", "elasticloadbalancing:ResourceTag/",
+    "iam:ResourceTag/", "secretsmanager:ResourceTag/",
+    "ssm:resourceTag/",
+};
+
+bool access_wants_tags(const struct access *access)
+{
+    for (size_t i = 0; i < sizeof tag_keys / sizeof *tag_keys; i++)
+        if (access_wants(access, tag_keys[i]))
+            return true;
+    return access_wants(access, "aws:ResourceTag/");
+}
+
+static const char *own_tag_key(const char *resource)
+{
+    const char *service = strncmp(resource, "arn:aws:", 8) == 0 ? resource + 8 : "";
+
+    for (size_t i = 0; i < sizeof tag_keys / sizeof *tag_keys; i++)
+        if (key_is_of_service(tag_keys[i], service))
+            return tag_keys[i];
+    return NULL;
+}
+
+void access_tags(struct access *access, struct access_need *need, size_t count, const void *tags)
+{
+    const ProtobufCMessage *const *messages = tags;
+    const char *own = own_tag_key(need->resource);
+
+    for (size_t i = 0; i < count; i++) {
+        const char *key = text_or(access_text_in(messages[i], "key"), "");
+        const char *value =
+            access_text(access, "%s", text_or(access_text_in(messages[i], "value"), ""));
+
+        access_key(access, need, access_text(access, "aws:ResourceTag/%s", key), value);
+        if (own)
+            access_key(access, need, access_text(access, "%s%s", own, key), value);
+    }
+}
+
 /* A role is found by its name in any case, and whatever account its ARN names. */
-int access_role_arn(struct access *access, const char *asked, const char **out)
+int access_role(struct access *access, const char *action, const char *asked,
+                struct access_need **out)
 {
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *arn = NULL;
@@ -201,22 +357,21 @@ int access_role_arn(struct access *access, const char *asked, const char **out)
 
     if (r < 0)
         return err_up(r);
-    arn = r == 0 ? identity_arn(access->settings, role) : mem_string(asked);
-    *out = access_text(access, "%s", arn);
+    arn = role ? identity_arn(access->settings, role) : mem_string(asked);
+    *out = access_action(access, action, access_text(access, "%s", arn));
+    if (role)
+        ACCESS_TAGS(access, *out, role);
     return 0;
 }
 
 int access_pass_role(struct access *access, const char *role, const char *service)
 {
-    const char *arn;
-    int r = role && *role ? access_role_arn(access, role, &arn) : 0;
+    struct access_need *need = NULL;
+    int r = role && *role ? access_role(access, "iam:PassRole", role, &need) : 0;
 
-    if (r < 0)
-        return err_up(r);
-    if (role && *role)
-        access_key(access, access_action(access, "iam:PassRole", arn), "iam:PassedToService",
-                   service);
-    return 0;
+    if (need)
+        access_key(access, need, "iam:PassedToService", service);
+    return err_up(r);
 }
 
 int access_any(struct access *access)
@@ -229,29 +384,4 @@ int access_free(struct access *access)
 {
     (void)access;
     return 0;
-}
-
-static bool ends_with(const char *text, const char *end)
-{
-    size_t len = strlen(text), end_len = strlen(end);
-
-    return len >= end_len && strcmp(text + len - end_len, end) == 0;
-}
-
-int access_arns(struct access *access)
-{
-    const ProtobufCMessageDescriptor *type = access->request->descriptor;
-
-    for (unsigned i = 0; i < type->n_fields; i++) {
-        const char *name = type->fields[i].name;
-        const char *one = ends_with(name, "_arn") ? access_member(access, name) : NULL;
-        char *const *many = NULL;
-        size_t count = ends_with(name, "_arns") ? access_members(access, name, &many) : 0;
-
-        if (one)
-            access_need(access, access_own_arn(access, one));
-        for (size_t j = 0; j < count; j++)
-            access_need(access, access_own_arn(access, many[j]));
-    }
-    return access->needs ? 0 : access_any(access);
 }

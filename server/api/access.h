@@ -28,6 +28,10 @@
 #include "server/policy/policy.h"
 #include "storage/env/env.h"
 
+/* From this level on apply, too, decides with all condition keys and denies by unsupported ones,
+ * and trust policies follow their users and roles. */
+#define LEVEL_STRICT_POLICIES 3u
+
 struct operation;
 
 struct access_need {
@@ -38,6 +42,7 @@ struct access_need {
     size_t key_count;
     const char *trust_policy;    /* A role's, which has to consent as well; or NULL. */
     const char *resource_policy; /* A topic's, which may allow or deny it; or NULL. */
+    struct access_need *instead; /* An alternative: one has to be allowed, and none denied. */
 };
 
 struct access {
@@ -48,7 +53,8 @@ struct access {
     struct txn *txn;
     struct arena arena;              /* Of all that is said. */
     struct access_need request_keys; /* Each need begins with the keys of this one. */
-    struct access_need *needs;
+    struct access_need *needs, *last;
+    const char *created; /* The ARN of what is created, if the action is about something else. */
     char *const *wanted; /* The condition keys that the policies name; NULL: any may be. */
     size_t wanted_count;
 };
@@ -58,11 +64,19 @@ typedef int access_asker(struct access *access);
 
 /* For operations that concern no resource in particular: their policies name "*". */
 access_asker access_any;
-/* For operations whose requests name their resources by ARN, in members such as resource_arn or
- * listener_arns; without any, as access_any(). */
-access_asker access_arns;
 /* For operations that everybody may call who has a valid key. */
 access_asker access_free;
+
+/* Find all that a call needs: what its operation says, with the condition keys and tags of its
+ * request, and the right to tag what it creates (access_request.c). */
+int access_ask(struct access *access);
+
+/* Decide a need and its alternatives. question: who asks; gets the rest. Returns the one that
+ * decided. */
+const struct access_need *access_decide(const struct access_need *need,
+                                        const struct policy_set *set,
+                                        struct policy_question *question,
+                                        struct policy_decision *out);
 
 void access_fini(struct access *access);
 
@@ -74,17 +88,31 @@ const char *access_own_action(struct access *access);
 struct access_need *access_need(struct access *access, const char *resource);
 /* Another action: "iam:PassRole". */
 struct access_need *access_action(struct access *access, const char *action, const char *resource);
+/* Add an alternative to a need, with the keys that it has now. */
+struct access_need *access_instead(struct access *access, struct access_need *need,
+                                   const char *action, const char *resource);
 
 /* Whoever hands a role to a service needs iam:PassRole on it. role: its ARN or name; NULL and "":
  * none. */
 int access_pass_role(struct access *access, const char *role, const char *service);
-/* The ARN of the role that this ARN or name means; one that is not there stays as it is. */
-int access_role_arn(struct access *access, const char *asked, const char **out);
+/* An action on the role that this ARN or name means; one that is not there stays as it is. */
+int access_role(struct access *access, const char *action, const char *asked,
+                struct access_need **out);
 
 /* What a condition key has. Copies neither text: both have to outlive access. NULL: nothing. A key
  * that is named again has several values. */
 void access_key(struct access *access, struct access_need *need, const char *name,
                 const char *value);
+/* The same for many values. Each call copies the list so far, so a long one is given at once. */
+void access_key_values(struct access *access, struct access_need *need, const char *name,
+                       const char *const *values, size_t count);
+
+/* The resource has these tags: aws:ResourceTag/KEY, and the service's own key for the same. tags:
+ * messages with a key and a value. Copies. */
+void access_tags(struct access *access, struct access_need *need, size_t count, const void *tags);
+#define ACCESS_TAGS(access, need, owner) access_tags(access, need, (owner)->n_tags, (owner)->tags)
+/* False: no policy names a resource's tags, so they need not be looked up. */
+bool access_wants_tags(const struct access *access);
 
 /* Does a policy name this condition key, or one that begins so? What none names need not be found
  * out. */
@@ -107,3 +135,8 @@ const char *access_text_in(const ProtobufCMessage *message, const char *name);
 const char *access_member(const struct access *access, const char *name);
 /* The texts of a repeated member; 0: it has none, or there is no such member. */
 size_t access_members(const struct access *access, const char *name, char *const **out);
+
+/* The values of the request at a path of members, as texts: "subnet_mappings.subnet_id". Lists on
+ * the way are walked. Returns their number, 0 also if there is no such member. A NULL follows the
+ * last one. */
+size_t access_values(struct access *access, const char *path, const char *const **out);

@@ -194,7 +194,7 @@ def test_a_trust_policy_may_ask_for_an_external_id(lab):
 def test_a_session_has_tags_of_its_own(lab):
     iam = lab.client(service="iam")
     role = f"arn:aws:iam::{ACCOUNT}:role/tagged"
-    iam.create_role(RoleName="tagged", AssumeRolePolicyDocument=trust({"AWS": ACCOUNT}))
+    iam.create_role(RoleName="tagged", AssumeRolePolicyDocument=trust({"AWS": ACCOUNT}, Action=["sts:AssumeRole", "sts:TagSession"]))
     iam.put_role_policy(RoleName="tagged", PolicyName="own", PolicyDocument=allow(
         "ecs:ListClusters", Condition={"StringEquals": {"aws:PrincipalTag/shift": "night"}}))
     sts = lab.client(service="sts")

@@ -13,7 +13,8 @@ from own_machine import on_a_machine_of_its_own
 TRUST = {"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Principal": {"Service": "ecs-tasks.amazonaws.com"}, "Action": "sts:AssumeRole"}]}
 MAY = {"Version": "2012-10-17", "Statement": [
-    {"Effect": "Allow", "Action": ["ecs:ListClusters", "ecs:DescribeClusters"], "Resource": "*"}]}
+    {"Effect": "Allow", "Action": ["ecs:ListClusters", "ecs:DescribeClusters"], "Resource": "*"},
+    {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}}]}
 
 # What a task runs. Debian's botocore is older than AWS_ENDPOINT_URL, so it is told.
 PROGRAM = """

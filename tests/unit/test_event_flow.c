@@ -13,7 +13,7 @@ enum { SECOND_MS = 1000, HOUR_MS = 3600 * SECOND_MS };
 static void open_with_queues(void)
 {
     events_world_open();
-    make_role("e", "events", "`ecs:RunTask`,`events:InvokeApiDestination`");
+    make_role("e", "events", "`ecs:RunTask`,`ecs:TagResource`,`events:InvokeApiDestination`");
     make_queue("q", "");
     make_queue("dead", "");
 }
@@ -424,6 +424,13 @@ static const struct {
      "iam:PassRole"},
     {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'job'},'InputPath':'$.detail'",
      "RunTask"},
+    {TASKS AS_ROLE ",'EcsParameters':{'TaskDefinitionArn':'strong'}", "iam:PassRole"},
+    {TASKS ",'RoleArn':'" ROLE(
+         "plain") "','EcsParameters':{'TaskDefinitionArn':'job','Tags':[{'Key':'a','Value':'b'}]}",
+     "ecs:TagResource"},
+    {"'Arn':'" OF("sqs", "prod") "','RoleArn':'" ROLE("plain") "'", "explicit deny"},
+    {"'Arn':'" OF("sns", "prod") "','RoleArn':'" ROLE("plain") "'", "explicit deny"},
+    {"'Arn':'" OF("logs", "log-group:prod") "','RoleArn':'" ROLE("plain") "'", "explicit deny"},
     {QUEUE AS_ROLE, "sqs:SendMessage"},
     {"'Arn':'" OF("sqs", "closed") "'", "policy"},
     {"'Arn':'" OF("sqs", "absent") "'", "queue"},
@@ -433,12 +440,31 @@ static const struct {
     {"'Arn':'" OF("events", "api-destination/absent/1") "'" AS_ROLE, "does not exist"},
 };
 
+/* A definition with a role, tagged targets, and a role that is denied those by their tag. */
+static void make_guarded_targets(void)
+{
+    json_decref(ecs_ok("RegisterTaskDefinition",
+                       "{\"family\":\"strong\",\"taskRoleArn\":\"s\",\"containerDefinitions\":"
+                       "[{\"name\":\"a\",\"image\":\"i\",\"memory\":64}]}"));
+    done("AmazonSQS.CreateQueue", "{'QueueName':'prod','tags':{'env':'prod'}}");
+    done("AmazonSimpleNotificationService.CreateTopic",
+         "{'Name':'prod','Tags':[{'Key':'env','Value':'prod'}]}");
+    done("Logs_20140328.CreateLogGroup", "{'logGroupName':'prod','tags':{'env':'prod'}}");
+    make_role("plain", "events", "`ecs:RunTask`,`sqs:*`,`sns:*`,`logs:*`");
+    done("AWSIdentityManagementV20100508.PutRolePolicy",
+         "{'RoleName':'plain','PolicyName':'d','PolicyDocument':'{`Version`:`2012-10-17`,`"
+         "Statement`:{`Effect`:`Deny`,"
+         "`Action`:`*`,`Resource`:`*`,`Condition`:{`StringEquals`:{`aws:ResourceTag/"
+         "env`:`prod`}}}}'}");
+}
+
 TEST(what_cannot_be_invoked_is_a_dead_letter_at_once, .rows = ROWS(refusals))
 {
     scope(text_free) char *target = mem_format("%s" DEAD_LETTER, refusals[_i].target);
 
     make_role("s", "scheduler", "`*`");
     make_role("idle", "events", "`ecs:ListTasks`");
+    make_guarded_targets();
     done("AmazonSQS.CreateQueue", "{'QueueName':'closed'}");
     done("AmazonSimpleNotificationService.CreateTopic", "{'Name':'closed'}");
     rule("shop", target);

@@ -67,6 +67,7 @@ resource "aws_iam_role_policy" "invoker" {
     Version = "2012-10-17"
     Statement = [
       { Effect = "Allow", Action = "ecs:RunTask", Resource = aws_ecs_task_definition.report.arn },
+      { Effect = "Allow", Action = "ecs:TagResource", Resource = "*", Condition = { StringEquals = { "ecs:CreateAction" = "RunTask" } } },
       { Effect = "Allow", Action = "events:InvokeApiDestination", Resource = aws_cloudwatch_event_api_destination.hook.arn },
     ]
   })

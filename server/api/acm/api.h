@@ -29,3 +29,6 @@ int render_list_tags_for_certificate(struct render *render);
 
 /* Apply a command of the log to the tables (state/apply_internal.h). */
 command_applier apply_change_certificate;
+
+/* What operations need of policies (access.h). */
+access_asker access_certificate;

@@ -34,4 +34,4 @@ command_applier apply_change_scaling;
 command_applier apply_scale_service;
 
 /* What operations need of policies (access.h). */
-access_asker access_scaling;
+access_asker access_scaling_service, access_scaling;

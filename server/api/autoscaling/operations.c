@@ -8,15 +8,15 @@
 
 static const struct operation operations[] = {
     {OPERATION(RegisterScalableTarget, register_scalable_target), validate_register_scalable_target,
-     render_managed, .way = OPERATION_CHANGES, .grows = true},
+     render_managed, .way = OPERATION_CHANGES, .grows = true, .access = access_scaling_service},
     {OPERATION(DeregisterScalableTarget, deregister_scalable_target),
      validate_deregister_scalable_target, render_managed, .way = OPERATION_CHANGES},
     {OPERATION(PutScalingPolicy, put_scaling_policy), validate_put_scaling_policy, render_managed,
-     .way = OPERATION_CHANGES, .grows = true},
+     .way = OPERATION_CHANGES, .grows = true, .access = access_scaling_service},
     {OPERATION(DeleteScalingPolicy, delete_scaling_policy), validate_delete_scaling_policy,
      render_managed, .way = OPERATION_CHANGES},
     {OPERATION(PutScheduledAction, put_scheduled_action), validate_put_scheduled_action,
-     render_managed, .way = OPERATION_CHANGES, .grows = true},
+     render_managed, .way = OPERATION_CHANGES, .grows = true, .access = access_scaling_service},
     {OPERATION(DeleteScheduledAction, delete_scheduled_action), validate_delete_scheduled_action,
      render_managed, .way = OPERATION_CHANGES},
     {OPERATION(TagResource, tag_resource), validate_tag_target, render_managed,

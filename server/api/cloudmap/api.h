@@ -47,4 +47,4 @@ command_applier apply_change_discovery;
 int check_discovery(struct tables_check *check);
 
 /* What operations need of policies (access.h). */
-access_asker access_discovery;
+access_asker access_discover_instances, access_discovery_operation, access_discovery;

@@ -50,9 +50,9 @@ static const struct operation operations[] = {
      validate_get_instances_health_status, render_get_instances_health_status,
      .way = OPERATION_READS},
     {OPERATION(DiscoverInstances, discover_instances), validate_discover_instances,
-     render_discover_instances, .way = OPERATION_READS},
+     render_discover_instances, .way = OPERATION_READS, .access = access_discover_instances},
     {OPERATION(GetOperation, get_operation), validate_get_operation, render_get_operation,
-     .way = OPERATION_READS},
+     .way = OPERATION_READS, .access = access_discovery_operation},
     {OPERATION(ListTagsForResource, list_tags_for_resource), validate_of_found,
      render_list_tags_of_found, .way = OPERATION_READS},
 };

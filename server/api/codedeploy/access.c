@@ -1,17 +1,36 @@
-/* What CodeDeploy's operations need of policies: the deployment group or application that a request
- * names, also by a deployment's id, and iam:PassRole for a group's role. */
+/* What CodeDeploy's operations need of policies: the deployment groups or applications that a
+ * request names, also by a deployment's id, and iam:PassRole for a group's role and for those of
+ * the tasks that a deployment starts. */
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
 #include "server/api/codedeploy/api.h"
+#include "server/api/codedeploy/app_spec.h"
+#include "server/api/codedeploy/names.h"
 #include "server/api/codedeploy/tables.h"
+#include "server/api/ecs/api.h"
+#include "server/api/text.h"
 
-/* Groups are asked about with their application, and applications alone. */
-static void need_named(struct access *access, const char *application, const char *group)
+/* Groups are asked about with their application, and applications alone. group may be NULL. */
+static int need_named(struct access *access, const char *application, const char *group)
 {
-    access_need(access, group ? access_arn(access, "codedeploy", "deploymentgroup:%s/%s",
-                                           application, group)
-                              : access_arn(access, "codedeploy", "application:%s", application));
+    scope(code_application_record_free) State__CodeApplication *owner = NULL;
+    scope(deployment_group_record_free) State__DeploymentGroup *record = NULL;
+    struct access_need *need = access_need(
+        access, group
+                    ? access_arn(access, "codedeploy", "deploymentgroup:%s/%s", application, group)
+                    : access_arn(access, "codedeploy", "application:%s", application));
+    int r = table_code_application(access->txn, application, &owner);
+
+    if (r == 0 && group)
+        r = table_deployment_group(access->txn, owner->id, group, &record);
+    if (r == 0 && group)
+        ACCESS_TAGS(access, need, record->spec);
+    else if (r == 0)
+        ACCESS_TAGS(access, need, owner);
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int need_of_deployment(struct access *access, const char *id)
@@ -19,28 +38,80 @@ static int need_of_deployment(struct access *access, const char *id)
     scope(code_deployment_record_free) State__CodeDeployment *record = NULL;
     int r = table_code_deployment(access->txn, id, &record);
 
-    if (r < 0)
-        return err_up(r);
     if (r == 0 && record->group && record->group->application_name &&
         record->group->deployment_group_name)
-        need_named(access, record->group->application_name, record->group->deployment_group_name);
-    return access->needs ? 0 : err_up(access_any(access));
+        r = need_named(access, record->group->application_name,
+                       record->group->deployment_group_name);
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* The groups that a request names in its application, or else that itself. */
+static int need_in(struct access *access, const char *application)
+{
+    static const char *const paths[] = {"deployment_group_name", "deployment_group_names",
+                                        "current_deployment_group_name",
+                                        "new_deployment_group_name"};
+    const char *const *groups;
+    size_t count = 0;
+    int r = 0;
+
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        for (count += access_values(access, paths[i], &groups); *groups && r == 0; groups++)
+            r = need_named(access, application, *groups);
+    return count > 0 ? err_up(r) : err_up(need_named(access, application, NULL));
+}
+
+static int need_tagged(struct access *access, const char *text)
+{
+    struct code_arn arn;
+
+    return code_arn_parse(text, &arn)
+               ? err_up(need_named(access, arn.application, text_or(arn.group, NULL)))
+               : 0;
+}
+
+static int pass_task_roles(struct access *access, const char *app_spec)
+{
+    scope(text_free) char *problem = NULL;
+    Command__AppSpec *spec = app_spec_read((struct bytes){app_spec, strlen(app_spec)}, &problem);
+    scope(message_free) ProtobufCMessage *owned = (ProtobufCMessage *)spec;
+
+    return owned ? err_up(access_definition_roles(access, spec->task_definition)) : 0;
+}
+
+static int need_configuration(struct access *access, const char *name)
+{
+    if (!access->needs)
+        access_need(access, access_arn(access, "codedeploy", "deploymentconfig:%s", name));
+    return 0;
+}
+
+static int pass_service_role(struct access *access, const char *role)
+{
+    return err_up(access_pass_role(access, role, "codedeploy.amazonaws.com"));
 }
 
 int access_code_deploy(struct access *access)
 {
-    const char *application = access_member(access, "application_name");
-    const char *group = access_member(access, "deployment_group_name");
-    const char *id = access_member(access, "deployment_id");
-    int r = access_pass_role(access, access_member(access, "service_role_arn"),
-                             "codedeploy.amazonaws.com");
+    static const struct {
+        const char *path;
+        int (*need)(struct access *access, const char *value);
+    } members[] = {
+        {"application_name", need_in},
+        {"application_names", need_in},
+        {"new_application_name", need_in},
+        {"deployment_id", need_of_deployment},
+        {"deployment_ids", need_of_deployment},
+        {"resource_arn", need_tagged},
+        {"deployment_config_name", need_configuration},
+        {"service_role_arn", pass_service_role},
+        {"revision.app_spec_content.content", pass_task_roles},
+    };
+    const char *const *values;
+    int r = 0;
 
-    if (r < 0)
-        return err_up(r);
-    if (application) {
-        need_named(access, application,
-                   group ? group : access_member(access, "current_deployment_group_name"));
-        return 0;
-    }
-    return id ? err_up(need_of_deployment(access, id)) : err_up(access_arns(access));
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++)
+        for (access_values(access, members[i].path, &values); *values && r == 0; values++)
+            r = members[i].need(access, *values);
+    return r < 0 || access->needs ? err_up(r) : err_up(access_any(access));
 }

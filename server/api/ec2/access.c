@@ -1,8 +1,20 @@
 /* What changes of the network need of policies: the action on each resource that the request names,
- * and on "TYPE/" with a star for what it makes. Listings concern no resource in particular. */
+ * and on "TYPE/" with a star for what it makes. Listings concern no resource in particular, but for
+ * DescribeVpcAttribute. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/change/change.h"
+
+/* The keys that have the id of a resource. */
+static const char *const id_keys[KIND_COUNT] = {
+    [KIND_VPC] = "ec2:VpcID",
+    [KIND_SUBNET] = "ec2:SubnetID",
+    [KIND_INTERNET_GATEWAY] = "ec2:InternetGatewayID",
+    [KIND_ADDRESS] = "ec2:AllocationId",
+    [KIND_ROUTE_TABLE] = "ec2:RouteTableID",
+    [KIND_GROUP] = "ec2:SecurityGroupID",
+    [KIND_ACL] = "ec2:NetworkAclID",
+};
 
 static void put_tags(struct access *access, struct access_need *need, size_t count,
                      Ec2__Tag *const *tags)
@@ -17,13 +29,11 @@ static void put_tags(struct access *access, struct access_need *need, size_t cou
 static void put_resource(struct access *access, struct access_need *need,
                          const Vpc__Resource *resource)
 {
-    for (size_t i = 0; i < resource->n_tags; i++) {
-        const char *key = resource->tags[i]->key;
-        const char *value = access_text(access, "%s", resource->tags[i]->value);
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", key), value);
-        access_key(access, need, access_text(access, "ec2:ResourceTag/%s", key), value);
-    }
+    ACCESS_TAGS(access, need, resource);
+    if (*resource->zone)
+        access_key(access, need, "ec2:AvailabilityZone", access_text(access, "%s", resource->zone));
+    if (kind_of(resource->id) == KIND_VPC)
+        access_key(access, need, "ec2:Tenancy", "default");
     if (*resource->vpc_id)
         access_key(access, need, "ec2:Vpc", access_arn(access, "ec2", "vpc/%s", resource->vpc_id));
 }
@@ -40,6 +50,8 @@ static void need_named(struct access *access, const struct inventory *inventory,
         return;
     need = access_need(access, access_arn(access, "ec2", "%s/%s", kinds[kind_of(id)].type, id));
     put_tags(access, need, tag_count, tags);
+    if (id_keys[kind_of(id)])
+        access_key(access, need, id_keys[kind_of(id)], access_text(access, "%s", id));
     resource = inventory_find(inventory, id);
     if (resource)
         put_resource(access, need, resource);
@@ -89,7 +101,8 @@ static bool is_route_target(const struct access *access, enum kind kind)
 int access_network_change(struct access *access)
 {
     scope(inventory_fini) struct inventory inventory = {0};
-    enum kind makes = change_row_of(access->request)->makes;
+    enum kind makes =
+        operation_reads(access->operation) ? KIND_NONE : change_row_of(access->request)->makes;
     char *const *ids = NULL;
     size_t count = access_members(access, "resource_id", &ids);
     int r = inventory_read(&inventory, access->txn, access->settings);

@@ -26,7 +26,7 @@ static const struct operation operations[] = {
     {OPERATION(DescribeAddressesAttribute, describe_addresses_attribute),
      validate_describe_addresses_attribute, render_listing, .way = OPERATION_READS},
     {OPERATION(DescribeVpcAttribute, describe_vpc_attribute), validate_describe_vpc_attribute,
-     render_describe_vpc_attribute, .way = OPERATION_READS},
+     render_describe_vpc_attribute, .way = OPERATION_READS, .access = access_network_change},
     {OPERATION(DescribeAvailabilityZones, describe_availability_zones),
      validate_describe_availability_zones, render_describe_availability_zones,
      .way = OPERATION_READS},

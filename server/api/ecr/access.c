@@ -7,17 +7,6 @@
 #include "server/api/ecr/names.h"
 #include "server/api/ecr/tables.h"
 
-static void put_tags(struct access *access, struct access_need *need, const State__Repository *of)
-{
-    for (size_t i = 0; i < of->n_tags; i++) {
-        const Secrets__Tag *tag = of->tags[i];
-        const char *value = access_text(access, "%s", tag->value ? tag->value : "");
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", tag->key), value);
-        access_key(access, need, access_text(access, "ecr:ResourceTag/%s", tag->key), value);
-    }
-}
-
 int access_repository_action(struct access *access, const char *action, const char *name)
 {
     scope(repository_record_free) State__Repository *record = NULL;
@@ -26,7 +15,7 @@ int access_repository_action(struct access *access, const char *action, const ch
     int r = table_repository(access->txn, name, &record);
 
     if (r == 0)
-        put_tags(access, need, record);
+        ACCESS_TAGS(access, need, record);
     return r < 0 ? err_up(r) : 0;
 }
 

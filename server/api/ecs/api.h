@@ -133,7 +133,11 @@ int access_ecs_keys(struct access *access, struct access_need *need, const char 
 
 /* What operations need of policies (access.h); access_ecs() serves for all that have no other. */
 access_asker access_ecs, access_ecs_cluster, access_list_tasks, access_definitions,
-    access_register_task_definition, access_run_task, access_express;
+    access_register_task_definition, access_run_task, access_express, access_service,
+    access_task_set, access_rollout, access_capacity_provider, access_attributes,
+    access_execute_command;
+/* iam:PassRole for the roles of the task definition that this text names, if there is one. */
+int access_definition_roles(struct access *access, const char *text);
 /* What ECS needs to fetch the secret or parameter that a task definition's `valueFrom` names. */
 int access_value(struct access *access, const char *value_from);
 

@@ -2,82 +2,136 @@
  * for what is made the ARN that it will have, but for its id. */
 #include <string.h>
 
+#include "proto/balancing/ssl_policies.h"
 #include "proto/base/err.h"
+#include "proto/base/mem.h"
 #include "proto/elbv2.pb-c.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
+#include "server/api/text.h"
 
-/* "app/NAME/ID", or NULL. Load balancers are found by their names in any case, and whether the ARN
- * says app or net. */
-static int find_path(struct access *access, const struct balancing_arn *arn, const char **out)
+#define SERVICE "elasticloadbalancing"
+
+static void need_group(struct access *access, const State__TargetGroup *group)
 {
-    scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
-    scope(text_free) char *path = NULL;
-    int r = table_load_balancer_by_arn(access->txn, arn, &record);
+    scope(text_free) char *arn = target_group_arn(access->settings, group);
 
-    if (r < 0)
-        return err_up(r);
-    path = r == 0 ? balancer_path(record) : NULL;
-    *out = path ? access_text(access, "%s", path) : NULL;
+    ACCESS_TAGS(access, access_need(access, access_text(access, "%s", arn)), group->spec);
+}
+
+/* The default rule has no tags. */
+static void put_rule_tags(struct access *access, struct access_need *need,
+                          const State__Listener *listener, const char *id)
+{
+    for (size_t i = 0; i < listener->n_rules; i++)
+        if (strcmp(listener->rules[i]->id, id) == 0)
+            ACCESS_TAGS(access, need, listener->rules[i]->spec);
+}
+
+/* A listener or rule; path: that of its load balancer. */
+static int need_below(struct access *access, const struct balancing_arn *arn, const char *path)
+{
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(listener_record_free) State__Listener *listener = NULL;
+    struct access_need *need = access_need(
+        access, arn->kind == BALANCING_LISTENER
+                    ? access_arn(access, SERVICE, "listener/%s/%s", path, arn->listener_id)
+                    : access_arn(access, SERVICE, "listener-rule/%s/%s/%s", path, arn->listener_id,
+                                 arn->rule_id));
+    int r = access_wants_tags(access)
+                ? table_listener_by_arn(access->txn, arn, &balancer, &listener)
+                : TABLE_ABSENT;
+
+    if (r == 0 && arn->kind == BALANCING_LISTENER)
+        ACCESS_TAGS(access, need, listener->spec);
+    else if (r == 0)
+        put_rule_tags(access, need, listener, arn->rule_id);
+    if (access->request->descriptor == &elbv2__create_rule_request__descriptor)
+        access->created =
+            access_arn(access, SERVICE, "listener-rule/%s/%s/*", path, arn->listener_id);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int need_of_balancer(struct access *access, const struct balancing_arn *arn,
+                            const State__LoadBalancer *record)
+{
+    scope(text_free) char *path = balancer_path(record);
+
+    if (arn->kind != BALANCING_BALANCER)
+        return err_up(need_below(access, arn, path));
+    ACCESS_TAGS(access, access_need(access, access_arn(access, SERVICE, "loadbalancer/%s", path)),
+                record->spec);
+    if (access->request->descriptor == &elbv2__create_listener_request__descriptor)
+        access->created = access_arn(access, SERVICE, "listener/%s/*", path);
     return 0;
 }
 
+/* Things are found by their names in any case, and whether the ARN says app or net. */
 static int need_of(struct access *access, const char *text)
 {
     const struct balancing_arn arn = balancing_arn_parse(text);
-    const char *path = NULL;
-    int r = arn.kind == BALANCING_NONE || arn.kind == BALANCING_GROUP
-                ? 0
-                : find_path(access, &arn, &path);
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    int r = 0;
 
+    if (arn.kind == BALANCING_GROUP)
+        r = table_target_group_named(access->txn, &arn, &group);
+    else if (arn.kind != BALANCING_NONE)
+        r = table_load_balancer_by_arn(access->txn, &arn, &balancer);
     if (r < 0)
         return err_up(r);
-    if (!path)
-        access_need(access, access_own_arn(access, text));
-    else if (arn.kind == BALANCING_BALANCER)
-        access_need(access, access_arn(access, "elasticloadbalancing", "loadbalancer/%s", path));
-    else if (arn.kind == BALANCING_LISTENER)
-        access_need(access, access_arn(access, "elasticloadbalancing", "listener/%s/%s", path,
-                                       arn.listener_id));
+    if (balancer)
+        return err_up(need_of_balancer(access, &arn, balancer));
+    if (group)
+        need_group(access, group);
     else
-        access_need(access, access_arn(access, "elasticloadbalancing", "listener-rule/%s/%s/%s",
-                                       path, arn.listener_id, arn.rule_id));
+        access_need(access, access_own_arn(access, text));
     return 0;
 }
 
 /* Members that name what an operation is about. */
 static int need_arns(struct access *access)
 {
-    static const char *const ones[] = {"load_balancer_arn", "listener_arn", "rule_arn",
-                                       "target_group_arn"};
-    static const char *const lists[] = {"load_balancer_arns", "listener_arns", "rule_arns",
-                                        "target_group_arns", "resource_arns"};
+    static const char *const paths[] = {"load_balancer_arn",  "listener_arn",
+                                        "rule_arn",           "target_group_arn",
+                                        "load_balancer_arns", "listener_arns",
+                                        "rule_arns",          "target_group_arns",
+                                        "resource_arns",      "rule_priorities.rule_arn"};
+    const char *const *texts;
     int r = 0;
 
-    for (size_t i = 0; i < sizeof ones / sizeof *ones && r == 0; i++)
-        if (access_member(access, ones[i]))
-            r = need_of(access, access_member(access, ones[i]));
-    for (size_t i = 0; i < sizeof lists / sizeof *lists && r == 0; i++) {
-        char *const *texts = NULL;
-        size_t count = access_members(access, lists[i], &texts);
-
-        for (size_t j = 0; j < count && r == 0; j++)
-            r = need_of(access, texts[j]);
-    }
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        for (access_values(access, paths[i], &texts); *texts && r == 0; texts++)
+            r = need_of(access, *texts);
     return err_up(r);
+}
+
+/* A new listener with TLS that names no policy gets the default one. */
+static void put_security_policy(struct access *access)
+{
+    const char *protocol = access_member(access, "protocol");
+    bool gets_default =
+        access->request->descriptor == &elbv2__create_listener_request__descriptor &&
+        (text_same(protocol, "HTTPS") || text_same(protocol, "TLS"));
+
+    access_key(
+        access, &access->request_keys, SERVICE ":SecurityPolicy",
+        text_or(access_member(access, "ssl_policy"), gets_default ? SSL_POLICY_USUAL : NULL));
 }
 
 int access_balancing(struct access *access)
 {
     const ProtobufCMessageDescriptor *type = access->request->descriptor;
     const char *name = access_member(access, "name"), *kind = access_member(access, "type");
-    int r = need_arns(access);
+    int r;
 
+    put_security_policy(access);
+    r = need_arns(access);
     if (name && type == &elbv2__create_load_balancer_request__descriptor)
-        access_need(access, access_arn(access, "elasticloadbalancing", "loadbalancer/%s/%s/*",
-                                       kind && strcmp(kind, "network") == 0 ? "net" : "app", name));
+        access_need(access, access_arn(access, SERVICE, "loadbalancer/%s/%s/*",
+                                       text_same(kind, "network") ? "net" : "app", name));
     else if (name && type == &elbv2__create_target_group_request__descriptor)
-        access_need(access, access_arn(access, "elasticloadbalancing", "targetgroup/%s/*", name));
+        access_need(access, access_arn(access, SERVICE, "targetgroup/%s/*", name));
     return r < 0 || access->needs ? err_up(r) : err_up(access_any(access));
 }

@@ -5,6 +5,7 @@
 #include "server/api/events/content/document.h"
 #include "server/api/events/tables.h"
 #include "server/api/events/targets/target.h"
+#include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 
 /* The operation's action on the rule that the request names. Gives *out_rule, if there is one. */
@@ -18,12 +19,9 @@ static int need_rule(struct access *access, struct access_need **out, State__Eve
         name = of_arn;
     *out = access_need(access, name ? access_arn(access, "events", "rule/%s", name) : "*");
     r = table_event_rule(access->txn, name, out_rule);
-    for (size_t i = 0; r == 0 && i < (*out_rule)->n_tags; i++) {
-        const Secrets__Tag *tag = (*out_rule)->tags[i];
-
-        access_key(access, *out, access_text(access, "aws:ResourceTag/%s", tag->key),
-                   access_text(access, "%s", text_or(tag->value, "")));
-    }
+    access_key(access, *out, "events:creatorAccount", access->settings->account);
+    if (r == 0)
+        ACCESS_TAGS(access, *out, *out_rule);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -35,12 +33,22 @@ int access_event_rule(struct access *access)
     return err_up(need_rule(access, &need, &rule));
 }
 
+/* The member at a path with dots. Patterns may have these in their keys, too. */
+static const json_t *member_at(const json_t *object, const char *path)
+{
+    const json_t *found = json_object_get(object, path);
+
+    for (const char *dot = strchr(path, '.'); dot && !found; dot = strchr(dot + 1, '.'))
+        found = member_at(json_object_getn(object, path, (size_t)(dot - path)), dot + 1);
+    return found;
+}
+
 /* An element that is no text, such as {"prefix": ""}, counts as its JSON. If it were left out, a
  * condition on all values would allow a rule that hears more than they name. */
 static void put_pattern_key(struct access *access, struct access_need *need, const json_t *pattern,
                             const char *member)
 {
-    const json_t *values = json_object_get(pattern, member), *value;
+    const json_t *values = member_at(pattern, member), *value;
     size_t i;
 
     json_array_foreach(values, i, value)
@@ -65,6 +73,9 @@ int access_put_event_rule(struct access *access)
 
     put_pattern_key(access, need, pattern, "source");
     put_pattern_key(access, need, pattern, "detail-type");
+    put_pattern_key(access, need, pattern, "detail.eventTypeCode");
+    put_pattern_key(access, need, pattern, "detail.service");
+    put_pattern_key(access, need, pattern, "detail.userIdentity.principalId");
     if (r < 0)
         return err_up(r);
     return err_up(access_pass_role(access, access_member(access, "role_arn"), EVENTS_PRINCIPAL));
@@ -83,8 +94,7 @@ static int need_target(struct access *access, const State__EventRule *rule, cons
     if (!role && kind == TARGET_LOG_GROUP) {
         scope(text_free) char *group = log_group_of(target->arn);
 
-        access_action(access, "logs:PutLogEvents",
-                      access_arn(access, "logs", "log-group:%s:log-stream:%s", group, rule_name));
+        return err_up(access_log_stream(access, "logs:PutLogEvents", group, rule_name));
     }
     return err_up(access_pass_role(access, role, EVENTS_PRINCIPAL));
 }

@@ -14,12 +14,8 @@ static int need_under_tags(struct access *access, const char *arn)
     struct access_need *need = access_need(access, arn);
     int r = table_fis_tagged(access->txn, arn, &tagged);
 
-    for (size_t i = 0; r == 0 && i < *tagged.count; i++) {
-        const Ecs__MapEntry *tag = (*tagged.tags)[i];
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", tag->key),
-                   access_text(access, "%s", text_or(tag->value, "")));
-    }
+    if (r == 0)
+        access_tags(access, need, *tagged.count, *tagged.tags);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -45,7 +45,6 @@ access_asker access_iam;
 
 /* What policies would allow: simulate.c */
 validate_operation validate_simulation;
-access_asker access_simulation;
 int render_simulation(struct render *render);
 
 /* Applies a command of the log to the tables (state/apply_internal.h). */

@@ -25,7 +25,7 @@
     {                                                                                              \
         &identity_api, "iam." #Name, &iam__##name##_request__descriptor,                           \
             &iam__##name##_response__descriptor, validate_simulation, render_simulation,           \
-            .way = OPERATION_READS, .access = access_simulation                                    \
+            .way = OPERATION_READS                                                                 \
     }
 
 static const struct operation operations[] = {

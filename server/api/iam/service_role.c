@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
+#include "server/api/text.h"
 
 /* A role of this name, or of an ARN with it, that was deleted. */
 static int find_former(struct txn *txn, const State__Settings *settings, const char *asked,
@@ -35,8 +36,25 @@ int service_role_find(struct txn *txn, const State__Settings *settings, const ch
     return r < 0 ? err_up(r) : r;
 }
 
-char *service_role_refusal(const struct principal *role, const struct access *access)
+/* The global keys of a service's call. Apply decides with them, so none depends on a clock. */
+static void put_keys(struct access *access, struct access_need *need, const struct principal *role)
 {
+    const State__Identity *record = role->record;
+
+    access_key(access, need, "aws:PrincipalAccount", access->settings->account);
+    access_key(access, need, "aws:PrincipalArn", role->arn);
+    access_key(access, need, "aws:PrincipalType", "AssumedRole");
+    access_key(access, need, "aws:RequestedRegion", access->settings->region);
+    access_key(access, need, "aws:SecureTransport", "true");
+    access_key(access, need, "aws:ResourceAccount", access->settings->account);
+    for (size_t i = 0; i < record->n_tags; i++)
+        access_key(access, need, access_text(access, "aws:PrincipalTag/%s", record->tags[i]->key),
+                   text_or(record->tags[i]->value, ""));
+}
+
+char *service_role_refusal(const struct principal *role, struct access *access)
+{
+    const bool lenient = access->settings->level < LEVEL_STRICT_POLICIES;
     const struct policy_set set = {.identity = role->policies,
                                    .identity_count = role->policy_count,
                                    .boundary = role->boundary.policy ? &role->boundary : NULL};
@@ -45,16 +63,15 @@ char *service_role_refusal(const struct principal *role, const struct access *ac
         return mem_format("the role %s was deleted (aws iam create-role)", role->arn);
     if (role->unread)
         return mem_format("%s has a policy that is not understood: %s", role->arn, role->unread);
-    for (const struct access_need *need = access->needs; need; need = need->next) {
-        const struct policy_question question = {.principal = {.arn = role->arn, .role = role->arn},
-                                                 .action = need->action,
-                                                 .resource = need->resource,
-                                                 .keys = need->keys,
-                                                 .key_count = need->key_count};
+    for (struct access_need *need = access->needs; need; need = need->next) {
+        struct policy_question question = {.principal = {.arn = role->arn, .role = role->arn},
+                                           .lenient = lenient};
         scope(buffer_fini) struct buffer why = {0};
         struct policy_decision decision;
 
-        policy_decide(&set, &question, &decision);
+        for (struct access_need *each = need; each && !lenient; each = each->instead)
+            put_keys(access, each, role);
+        access_decide(need, &set, &question, &decision);
         if (decision.verdict == POLICY_ALLOWED)
             continue;
         policy_explain(&question, &decision, &why);

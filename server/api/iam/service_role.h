@@ -13,4 +13,4 @@ int service_role_find(struct txn *txn, const State__Settings *settings, const ch
                       struct principal **out);
 
 /* Why the role may not do all that access says, as a text for users; NULL: it may. Gives. */
-char *service_role_refusal(const struct principal *role, const struct access *access);
+char *service_role_refusal(const struct principal *role, struct access *access);

@@ -124,15 +124,6 @@ void validate_simulation(struct check *check, const void *request)
             check_input(check, "ContextEntries has one without a ContextKeyName.");
 }
 
-/* Whoever may look at his own policies alone may try these. */
-int access_simulation(struct access *access)
-{
-    const char *source = access_member(access, "policy_source_arn");
-
-    access_need(access, source ? source : "*");
-    return 0;
-}
-
 /* ---- the policies */
 
 struct collected {

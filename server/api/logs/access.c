@@ -9,9 +9,8 @@ static int put_tags(struct access *access, struct access_need *need, const char 
     scope(log_group_record_free) State__LogGroup *record = NULL;
     int r = table_log_group(access->txn, group, &record);
 
-    for (size_t i = 0; r == 0 && i < record->n_tags; i++)
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", record->tags[i]->key),
-                   access_text(access, "%s", record->tags[i]->value ? record->tags[i]->value : ""));
+    if (r == 0)
+        ACCESS_TAGS(access, need, record);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -10,9 +10,8 @@ static int need_under_tags(struct access *access, const char *resource, const ch
     struct access_need *need = access_need(access, resource);
     int r = table_schedule_group(access->txn, group_name, &group);
 
-    for (size_t i = 0; r == 0 && i < group->n_tags; i++)
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", group->tags[i]->key),
-                   access_text(access, "%s", text_or(group->tags[i]->value, "")));
+    if (r == 0)
+        ACCESS_TAGS(access, need, group);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -8,17 +8,26 @@
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/api/text.h"
 
-static void put_tags(struct access *access, struct access_need *need, const State__Secret *secret)
+#define READ_VALUE "secretsmanager:GetSecretValue"
+
+/* The version that is read: the request names it, or else the reference. */
+static void put_version(struct access *access, struct access_need *need,
+                        const struct secret_reference *reference)
 {
-    for (size_t i = 0; i < secret->n_tags; i++) {
-        const Secrets__Tag *tag = secret->tags[i];
-        const char *value = access_text(access, "%s", tag->value ? tag->value : "");
+    bool is_direct = access->request &&
+                     access->request->descriptor == &secrets__get_secret_value_request__descriptor;
+    const char *id =
+        is_direct ? access_member(access, "version_id") : text_or(reference->version, NULL);
+    const char *stage =
+        is_direct ? access_member(access, "version_stage") : text_or(reference->stage, NULL);
 
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", tag->key), value);
-        access_key(access, need, access_text(access, "secretsmanager:ResourceTag/%s", tag->key),
-                   value);
-    }
+    if (id)
+        access_key(access, need, "secretsmanager:VersionId", access_text(access, "%s", id));
+    if (stage || !id)
+        access_key(access, need, "secretsmanager:VersionStage",
+                   access_text(access, "%s", text_or(stage, SECRET_CURRENT)));
 }
 
 int access_secret(struct access *access, const char *action, const char *id)
@@ -36,24 +45,42 @@ int access_secret(struct access *access, const char *action, const char *id)
     arn = r == 0 ? secret_arn(access->settings, secret->name, secret->suffix)
                  : secret_arn(access->settings, reference.name, "");
     need = access_action(access, action, access_text(access, "%s", arn));
+    access_key(access, need, "secretsmanager:SecretId", need->resource);
+    if (strcmp(action, READ_VALUE) == 0)
+        put_version(access, need, &reference);
     if (r == 0) {
-        put_tags(access, need, secret);
+        ACCESS_TAGS(access, need, secret);
         state__secret__free_unpacked(secret, NULL);
     }
     return 0;
 }
 
+static int need_to_read(void *context, const State__Secret *secret)
+{
+    struct access *access = context;
+    scope(text_free) char *arn = secret_arn(access->settings, secret->name, secret->suffix);
+    struct access_need *need = access_action(access, READ_VALUE, access_text(access, "%s", arn));
+
+    access_key(access, need, "secretsmanager:SecretId", need->resource);
+    if (access_wants_tags(access))
+        ACCESS_TAGS(access, need, secret);
+    return WALK_ON;
+}
+
 /* BatchGetSecretValue reads each secret as GetSecretValue does; whoever finds them by filters has
- * to be allowed to read any. */
+ * to be allowed to read each that there is. */
 int access_batch_of_secrets(struct access *access)
 {
     const Secrets__BatchGetSecretValueRequest *request = (const void *)access->request;
     int r = access_any(access);
 
-    if (request->n_secret_id_list == 0)
-        access_action(access, "secretsmanager:GetSecretValue", "*");
+    if (request->n_secret_id_list == 0) {
+        access_key(access, &access->request_keys, "secretsmanager:VersionStage", SECRET_CURRENT);
+        access_action(access, READ_VALUE, "*");
+        r = table_secrets(access->txn, "", need_to_read, access);
+    }
     for (size_t i = 0; i < request->n_secret_id_list && r == 0; i++)
-        r = access_secret(access, "secretsmanager:GetSecretValue", request->secret_id_list[i]);
+        r = access_secret(access, READ_VALUE, request->secret_id_list[i]);
     return err_up(r);
 }
 

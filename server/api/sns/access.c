@@ -8,23 +8,10 @@
 #include "server/api/sns/names.h"
 #include "server/api/sns/tables.h"
 
-static void describe(struct access *access, struct access_need *need, const State__Topic *topic)
-{
-    const char *policy = attributes_get(topic->attributes, topic->n_attributes, "Policy");
-
-    for (size_t i = 0; i < topic->n_tags; i++) {
-        const Secrets__Tag *tag = topic->tags[i];
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", tag->key),
-                   access_text(access, "%s", tag->value ? tag->value : ""));
-    }
-    if (policy)
-        need->resource_policy = access_text(access, "%s", policy);
-}
-
 static const char *asked_topic(const struct access *access)
 {
-    static const char *const members[] = {"topic_arn", "resource_arn", "target_arn"};
+    static const char *const members[] = {"topic_arn", "resource_arn", "target_arn",
+                                          "subscription_arn"};
 
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if (access_member(access, members[i]))
@@ -32,23 +19,42 @@ static const char *asked_topic(const struct access *access)
     return NULL;
 }
 
+/* A batch needs what one of its entries would. */
+static const char *own_action(struct access *access)
+{
+    return access->request->descriptor == &sns__publish_batch_request__descriptor
+               ? "sns:Publish"
+               : access_own_action(access);
+}
+
+int access_topic_action(struct access *access, const char *action, const char *name)
+{
+    scope(topic_record_free) State__Topic *topic = NULL;
+    struct access_need *need = access_action(access, action, access_arn(access, "sns", "%s", name));
+    const char *policy;
+    int r = table_topic(access->txn, name, &topic);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    ACCESS_TAGS(access, need, topic);
+    policy = attributes_get(topic->attributes, topic->n_attributes, "Policy");
+    if (policy)
+        need->resource_policy = access_text(access, "%s", policy);
+    return 0;
+}
+
 int access_topic(struct access *access)
 {
     const char *arn = asked_topic(access), *name = access_member(access, "name");
-    scope(topic_record_free) State__Topic *topic = NULL;
     struct topic_reference reference;
-    struct access_need *need;
     int r;
 
     if (arn && topic_reference_read(arn, &reference))
         name = reference.topic;
     if (!name)
         return err_up(access_any(access));
-    need = access_need(access, access_arn(access, "sns", "%s", name));
-    access_key(access, need, "sns:Protocol", access_member(access, "protocol"));
-    access_key(access, need, "sns:Endpoint", access_member(access, "endpoint"));
-    r = table_topic(access->txn, name, &topic);
-    if (r == 0)
-        describe(access, need, topic);
-    return r < 0 ? err_up(r) : 0;
+    r = access_topic_action(access, own_action(access), name);
+    if (access_member(access, "subscription_arn")) /* The topic's policy has no say about those. */
+        access->last->resource_policy = NULL;
+    return err_up(r);
 }

@@ -42,6 +42,8 @@ command_applier apply_change_topic;
 
 /* What operations need of policies (access.h). */
 access_asker access_topic;
+/* An action on the topic of this name, under its tags and policy. */
+int access_topic_action(struct access *access, const char *action, const char *name);
 
 /* Checks that each subscription has its topic, and how many messages wait (state/tables_check.h).
  */

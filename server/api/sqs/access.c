@@ -11,12 +11,8 @@ static void need_action(struct access *access, const char *action, const char *n
 {
     struct access_need *need = access_action(access, action, access_arn(access, "sqs", "%s", name));
 
-    for (size_t i = 0; queue && i < queue->n_tags; i++) {
-        const Secrets__Tag *tag = queue->tags[i];
-
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", tag->key),
-                   access_text(access, "%s", tag->value ? tag->value : ""));
-    }
+    if (queue)
+        ACCESS_TAGS(access, need, queue);
     if (queue && *queue->policy)
         need->resource_policy = access_text(access, "%s", queue->policy);
 }
@@ -30,6 +26,11 @@ static int need_actions(struct access *access, const char *name, const char *con
     for (; r >= 0 && *actions; actions++)
         need_action(access, *actions, name, queue);
     return r < 0 ? err_up(r) : 0;
+}
+
+int access_queue_action(struct access *access, const char *action, const char *name)
+{
+    return err_up(need_actions(access, name, (const char *const[]){action, NULL}));
 }
 
 /* A batch needs what one of its entries would. */
@@ -48,8 +49,7 @@ int access_queue(struct access *access)
     if (queue_name_of_url(access_member(access, "queue_url"), &found) ||
         queue_name_of_arn(access_member(access, "source_arn"), &found))
         name = found.text;
-    return err_up(
-        need_actions(access, name ? name : "", (const char *const[]){own_action(access), NULL}));
+    return err_up(access_queue_action(access, own_action(access), name ? name : ""));
 }
 
 /* ---- move tasks: their caller has to be allowed what they do */
@@ -86,8 +86,7 @@ int access_start_move_task(struct access *access)
     if (r < 0)
         return err_up(r);
     if (queue_name_of_arn(access_member(access, "destination_arn"), &destination))
-        return err_up(
-            need_actions(access, destination.text, (const char *const[]){"sqs:SendMessage", NULL}));
+        return err_up(access_queue_action(access, "sqs:SendMessage", destination.text));
     return err_up(table_queues(access->txn, "", "", need_if_source,
                                &(struct source_walk){access, source.text}));
 }

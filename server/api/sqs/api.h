@@ -56,6 +56,8 @@ command_applier apply_change_queue, apply_advance_queues;
 
 /* What operations need of policies (access.h). */
 access_asker access_queue, access_start_move_task, access_cancel_move_task;
+/* An action on the queue of this name, under its tags and policy. */
+int access_queue_action(struct access *access, const char *action, const char *name);
 
 /* Checks messages against their bodies, indexes, timers and counts (state/tables_check.h). */
 int check_queues(struct tables_check *check);

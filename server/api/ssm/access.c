@@ -7,32 +7,76 @@
 #include "proto/base/mem.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
+#include "server/api/ssm/tables.h"
 
-void access_parameter(struct access *access, const char *action, const char *name)
+RECORD(Parameter, parameter);
+
+int access_parameter(struct access *access, const char *action, const char *name)
 {
     const char *path = parameter_path(name);
     scope(text_free) char *whole = mem_string(path ? path : name), *arn = NULL;
+    scope(parameter_record_free) State__Parameter *record = NULL;
     size_t len = strlen(whole);
+    struct access_need *need;
+    int r;
 
     while (len > 1 && whole[len - 1] == '/')
         whole[--len] = '\0';
     if (path || strncmp(name, "arn:", 4) != 0)
         whole[strcspn(whole, ":")] = '\0'; /* A version, or a label. */
     arn = parameter_arn(access->settings, whole);
-    access_action(access, action, access_text(access, "%s", arn));
+    need = access_action(access, action, access_text(access, "%s", arn));
+    r = access_wants_tags(access) ? table_parameter(access->txn, whole, &record) : TABLE_ABSENT;
+    if (r == 0)
+        ACCESS_TAGS(access, need, record);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int access_parameters(struct access *access)
 {
-    static const char *const members[] = {"name", "resource_id", "path"};
-    const char *action = access_own_action(access);
-    char *const *names = NULL;
-    size_t count = access_members(access, "names", &names);
+    static const char *const paths[] = {"name", "names", "resource_id"};
+    const char *action = access_own_action(access), *const * names;
+    int r = 0;
 
-    for (size_t i = 0; i < sizeof members / sizeof *members; i++)
-        if (access_member(access, members[i]))
-            access_parameter(access, action, access_member(access, members[i]));
-    for (size_t i = 0; i < count; i++)
-        access_parameter(access, action, names[i]);
-    return access->needs ? 0 : err_up(access_any(access));
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        for (access_values(access, paths[i], &names); *names && r == 0; names++)
+            r = access_parameter(access, action, *names);
+    return r < 0 || access->needs ? err_up(r) : err_up(access_any(access));
+}
+
+struct path_walk {
+    struct access *access;
+    const char *arn;    /* The path's. */
+    const char *prefix; /* The path, with a slash at its end. */
+    bool recursive;
+};
+
+static int need_if_below(void *context, const State__Parameter *record)
+{
+    const struct path_walk *walk = context;
+    const char *name = record->name + (*record->name == '/'), *prefix = walk->prefix + 1;
+    size_t len = strlen(prefix);
+
+    if (record->n_tags > 0 && strncmp(name, prefix, len) == 0 &&
+        (walk->recursive || !strchr(name + len, '/')))
+        ACCESS_TAGS(walk->access, access_need(walk->access, walk->arn), record);
+    return WALK_ON;
+}
+
+/* As in AWS the resource is the path. It is asked about under the tags of each parameter in it as
+ * well, so that a Deny by tag is not avoided this way. */
+int access_parameters_by_path(struct access *access)
+{
+    const Parameters__GetParametersByPathRequest *request = (const void *)access->request;
+    size_t len = strlen(request->path);
+    struct path_walk walk = {.access = access, .recursive = request->recursive};
+    int r = access_parameter(access, access_own_action(access), request->path);
+
+    if (r < 0 || !access_wants_tags(access))
+        return err_up(r);
+    while (len > 0 && request->path[len - 1] == '/')
+        len--;
+    walk.arn = access->last->resource;
+    walk.prefix = access_text(access, "%.*s/", (int)len, request->path);
+    return err_up(table_parameters(access->txn, "", need_if_below, &walk));
 }

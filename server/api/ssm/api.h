@@ -33,6 +33,6 @@ int render_list_tags_of_parameter(struct render *render);
 command_applier apply_change_parameter;
 
 /* What operations need of policies (access.h). */
-access_asker access_parameters;
+access_asker access_parameters_by_path, access_parameters;
 /* An action on the parameter of this name or ARN. */
-void access_parameter(struct access *access, const char *action, const char *name);
+int access_parameter(struct access *access, const char *action, const char *name);

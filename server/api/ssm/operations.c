@@ -24,7 +24,7 @@ static const struct operation operations[] = {
     {OPERATION(GetParameters, get_parameters), validate_get_parameters, render_get_parameters,
      .way = OPERATION_READS},
     {OPERATION(GetParametersByPath, get_parameters_by_path), validate_get_parameters_by_path,
-     render_get_parameters_by_path, .way = OPERATION_READS},
+     render_get_parameters_by_path, .way = OPERATION_READS, .access = access_parameters_by_path},
     {OPERATION(DescribeParameters, describe_parameters), validate_describe_parameters,
      render_describe_parameters, .way = OPERATION_READS},
     {OPERATION(ListTagsForResource, list_tags_for_resource), validate_list_tags_of_parameter,

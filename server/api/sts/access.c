@@ -13,19 +13,12 @@ int access_assume_role(struct access *access)
     const Sts__AssumeRoleRequest *request = (const void *)access->request;
     scope(identity_record_free) State__Identity *role = NULL;
     struct access_need *need;
-    const char *arn = request->role_arn;
     int r = table_identity_by_arn(access->txn, request->role_arn, &role);
 
     if (r >= 0)
-        r = access_role_arn(access, request->role_arn, &arn);
+        r = access_role(access, access_own_action(access), request->role_arn, &need);
     if (r < 0)
         return err_up(r);
-    need = access_need(access, arn);
     need->trust_policy = role ? access_text(access, "%s", role->trust_policy) : NO_TRUST;
-    access_key(access, need, "sts:ExternalId", request->external_id);
-    access_key(access, need, "sts:RoleSessionName", request->role_session_name);
-    for (size_t i = 0; role && i < role->n_tags; i++)
-        access_key(access, need, access_text(access, "aws:ResourceTag/%s", role->tags[i]->key),
-                   access_text(access, "%s", role->tags[i]->value ? role->tags[i]->value : ""));
     return 0;
 }

@@ -108,11 +108,7 @@ static void judge_need(struct judging *judging, const struct policy_set *own,
                  : NULL;
     const struct policy_named resource = {policy, need->trust_policy ? "the role's trust policy"
                                                                      : "the resource's policy"};
-    struct policy_question question = {.principal = judging->principal,
-                                       .action = need->action,
-                                       .resource = need->resource,
-                                       .keys = need->keys,
-                                       .key_count = need->key_count};
+    struct policy_question question = {.principal = judging->principal};
     struct policy_set set = *own;
     struct policy_decision decision;
 
@@ -123,7 +119,7 @@ static void judge_need(struct judging *judging, const struct policy_set *own,
         return;
     }
     set.resource = policy ? &resource : NULL;
-    policy_decide(&set, &question, &decision);
+    need = access_decide(need, &set, &question, &decision);
     if (judging->record)
         audit_record_need(judging->record, need, &decision);
     if (decision.verdict != POLICY_ALLOWED)
@@ -224,7 +220,6 @@ static bool has_other_policies(const struct access *access)
 static int find_needs(struct judging *judging, const struct principal *principal)
 {
     struct access *access = &judging->access;
-    access_asker *ask = operation_access(judging->exchange->operation);
     int r;
 
     if (principal && judging->session_count == 0) {
@@ -232,14 +227,14 @@ static int find_needs(struct judging *judging, const struct principal *principal
         access->wanted_count = principal->key_count;
     }
     request_keys(access, judging->exchange, judging->session, principal);
-    r = ask(access);
+    r = access_ask(access);
     if (r < 0 || !access->wanted || !has_other_policies(access))
         return err_up(r);
     access->wanted = NULL;
     access->needs = NULL;
     access->request_keys = (struct access_need){0};
     request_keys(access, judging->exchange, judging->session, principal);
-    return err_up(ask(access));
+    return err_up(access_ask(access));
 }
 
 /* Outcomes as operation.access has them, and RENDER_PROBLEM. */
@@ -262,8 +257,11 @@ static int judge_as(struct judging *judging, const struct principal *principal)
 /* Nobody is asked about this caller: see only what the call concerns. */
 static int note_needs(struct judging *judging)
 {
-    int r = operation_access(judging->exchange->operation)(&judging->access);
+    static char *const no_keys[1];
+    int r;
 
+    judging->access.wanted = no_keys;
+    r = operation_access(judging->exchange->operation)(&judging->access);
     for (struct access_need *need = judging->access.needs; need; need = need->next)
         audit_record_need(judging->record, need, NULL);
     return err_up(r);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "proto/base/timestamp.h"
-#include "proto/codec/message.h"
 #include "server/manager/core_loop.h"
 
 static void put_key(struct access *access, const char *name, const char *value)
@@ -36,9 +35,12 @@ const char *request_source(struct MHD_Connection *connection, char out[INET6_ADD
     return strncmp(out, "::ffff:", 7) == 0 ? out + 7 : out;
 }
 
-static void put_source(struct access *access, struct MHD_Connection *connection)
+/* A task's call crosses the network in its worker's TLS connection. */
+static void put_source(struct access *access, const struct exchange *exchange)
 {
-    bool secure = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) != NULL;
+    struct MHD_Connection *connection = exchange->connection;
+    bool secure = exchange->from_task ||
+                  MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) != NULL;
     char text[INET6_ADDRSTRLEN] = "";
     const char *source =
         access_wants(access, "aws:SourceIp") ? request_source(connection, text) : text;
@@ -62,38 +64,10 @@ static void put_time(struct access *access, const Sts__Session *session)
         put_key(access, "aws:TokenIssueTime", time_text(access, session->issued_ms));
 }
 
-/* The tags that a request brings or takes away, whatever type its API has for them. */
-static void put_request_tags(struct access *access)
-{
-    const ProtobufCMessage *request = access->request, *const * tags;
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "tags");
-    char *const *keys = NULL;
-    size_t count = access_members(access, "tag_keys", &keys);
-
-    for (size_t i = 0; i < count; i++)
-        put_key(access, "aws:TagKeys", keys[i]);
-    if (!field)
-        field =
-            protobuf_c_message_descriptor_get_field_by_name(request->descriptor, "initial_tags");
-    if (!field || field->type != PROTOBUF_C_TYPE_MESSAGE ||
-        field->label != PROTOBUF_C_LABEL_REPEATED)
-        return;
-    tags = message_const_member(request, const ProtobufCMessage *const *, field->offset);
-    count = message_const_member(request, size_t, field->quantifier_offset);
-    for (size_t i = 0; i < count; i++) {
-        const char *key = access_text_in(tags[i], "key"), *value = access_text_in(tags[i], "value");
-
-        put_key(access, "aws:TagKeys", key);
-        if (key)
-            put_key(access, access_text(access, "aws:RequestTag/%s", key), value ? value : "");
-    }
-}
-
 static bool has_tag(const Sts__Session *session, const char *key)
 {
     for (size_t i = 0; session && i < session->n_tags; i++)
-        if (session->tags[i]->key && strcmp(session->tags[i]->key, key) == 0)
+        if (session->tags[i]->key && strcasecmp(session->tags[i]->key, key) == 0)
             return true;
     return false;
 }
@@ -137,14 +111,18 @@ void request_keys(struct access *access, const struct exchange *exchange,
     struct MHD_Connection *connection = exchange->connection;
 
     put_key(access, "aws:PrincipalAccount", access->settings->account);
+    put_key(access, "aws:PrincipalIsAWSService", "false");
     put_key(access, "aws:RequestedRegion", access->settings->region);
+    put_key(access, "aws:ResourceAccount", access->settings->account);
     put_key(access, "aws:ViaAWSService", "false");
     put_key(access, "aws:UserAgent",
             MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_USER_AGENT));
-    put_source(access, connection);
+    put_key(access, "aws:referer",
+            MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_REFERER));
+    put_source(access, exchange);
     put_time(access, session);
-    if (access->request)
-        put_request_tags(access);
+    if (session)
+        put_key(access, "aws:MultiFactorAuthPresent", "false");
     if (principal)
         put_identity(access, &exchange->caller, session, principal);
 }

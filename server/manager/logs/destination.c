@@ -8,6 +8,7 @@
 #include "proto/task/service_connect.h"
 #include "proto/task/task_override.h"
 #include "server/api/iam/service_role.h"
+#include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 
@@ -97,15 +98,15 @@ static int ask_role(struct txn *txn, const State__Task *task,
         return r < 0 ? err_up(r) : 0;
     access.settings = settings;
     if (creates)
-        access_action(&access, "logs:CreateLogGroup",
-                      access_arn(&access, "logs", "log-group:%s:log-stream:", group));
-    access_action(&access, "logs:CreateLogStream",
-                  access_arn(&access, "logs", "log-group:%s:log-stream:%s", group, out->stream));
-    access_action(&access, "logs:PutLogEvents",
-                  access_arn(&access, "logs", "log-group:%s:log-stream:%s", group, out->stream));
-    out->problem = service_role_refusal(role, &access);
+        r = access_log_stream(&access, "logs:CreateLogGroup", group, "");
+    if (r == 0)
+        r = access_log_stream(&access, "logs:CreateLogStream", group, out->stream);
+    if (r == 0)
+        r = access_log_stream(&access, "logs:PutLogEvents", group, out->stream);
+    if (r == 0)
+        out->problem = service_role_refusal(role, &access);
     access_fini(&access);
-    return out->problem ? DESTINATION_REFUSED : 0;
+    return out->problem ? DESTINATION_REFUSED : err_up(r);
 }
 
 int destination_find(struct txn *txn, const char *worker_id, const char *task_id,

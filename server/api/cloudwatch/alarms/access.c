@@ -1,11 +1,21 @@
 /* What operations on alarms need of policies: the alarms that a request names, or all of them. */
 #include "proto/base/err.h"
 #include "server/api/cloudwatch/alarms/names.h"
+#include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
 
-static void need_alarm(struct access *access, const char *name)
+RECORD(Alarm, alarm);
+
+static int need_alarm(struct access *access, const char *name)
 {
-    access_need(access, access_arn(access, "cloudwatch", "alarm:%s", name));
+    scope(alarm_record_free) State__Alarm *record = NULL;
+    struct access_need *need =
+        access_need(access, access_arn(access, "cloudwatch", "alarm:%s", name));
+    int r = access_wants_tags(access) ? table_alarm(access->txn, name, &record) : TABLE_ABSENT;
+
+    if (r == 0)
+        ACCESS_TAGS(access, need, record);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int access_alarms(struct access *access)
@@ -14,14 +24,15 @@ int access_alarms(struct access *access)
     const char *arn = access_member(access, "resource_arn");
     char *const *names = NULL;
     size_t count = access_members(access, "alarm_names", &names);
+    int r = 0;
 
     if (arn)
         name = alarm_of_arn(arn);
     if (name)
-        need_alarm(access, name);
-    for (size_t i = 0; i < count; i++)
-        need_alarm(access, names[i]);
+        r = need_alarm(access, name);
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = need_alarm(access, names[i]);
     if (!access->needs)
-        need_alarm(access, "*");
-    return 0;
+        access_need(access, access_arn(access, "cloudwatch", "alarm:*"));
+    return err_up(r);
 }

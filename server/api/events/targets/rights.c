@@ -7,11 +7,14 @@
 #include "server/api/events/targets/target.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/service_role.h"
+#include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/operation.h"
+#include "server/api/sns/api.h"
 #include "server/api/sns/attributes.h"
 #include "server/api/sns/names.h"
 #include "server/api/sns/tables.h"
+#include "server/api/sqs/api.h"
 
 /* What a role's or topic's own policy says to a question that comes from this source. */
 static enum policy_verdict ask_resource(const State__Settings *settings, const char *document,
@@ -30,6 +33,7 @@ static enum policy_verdict ask_resource(const State__Settings *settings, const c
         return POLICY_NOT_ALLOWED;
     if (policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &why) != 0)
         return POLICY_DENIED;
+    question.lenient = settings->level < LEVEL_STRICT_POLICIES;
     question.keys = keys;
     question.key_count = sizeof keys / sizeof *keys;
     policy_decide(
@@ -113,15 +117,11 @@ static int find_needs(const State__TargetBacklog *backlog, struct access *access
 
     switch (target_kind_of(arn)) {
     case TARGET_CLUSTER:
-        return err_up(operation_access(access->operation)(access));
+        return err_up(access_ask(access));
     case TARGET_QUEUE:
-        access_action(access, "sqs:SendMessage",
-                      access_arn(access, "sqs", "%s", arn_behind(arn, "sqs")));
-        break;
+        return err_up(access_queue_action(access, "sqs:SendMessage", arn_behind(arn, "sqs")));
     case TARGET_TOPIC:
-        access_action(access, "sns:Publish",
-                      access_arn(access, "sns", "%s", arn_behind(arn, "sns")));
-        break;
+        return err_up(access_topic_action(access, "sns:Publish", arn_behind(arn, "sns")));
     case TARGET_BUS:
         need = access_action(access, "events:PutEvents",
                              access_arn(access, "events", "event-bus/" DEFAULT_BUS));
@@ -131,10 +131,8 @@ static int find_needs(const State__TargetBacklog *backlog, struct access *access
         break;
     case TARGET_LOG_GROUP:
         group = log_group_of(arn);
-        access_action(access, "logs:PutLogEvents",
-                      access_arn(access, "logs", "log-group:%s:log-stream:%s", group,
-                                 source_name(backlog->source_arn)));
-        break;
+        return err_up(access_log_stream(access, "logs:PutLogEvents", group,
+                                        source_name(backlog->source_arn)));
     case TARGET_DESTINATION:
         access_action(access, "events:InvokeApiDestination",
                       access_arn(access, "events", "%s", arn_behind(arn, "events")));

@@ -25,7 +25,7 @@ int rights_of_trust(const struct run *run, char **out_why)
 }
 
 /* Ask the role for all that access needs. */
-static int ask_role(const struct run *run, const struct access *access, char **out_why)
+static int ask_role(const struct run *run, struct access *access, char **out_why)
 {
     scope(text_free) char *why = NULL;
     struct principal *role = NULL;

@@ -1,0 +1,17 @@
+/* What ACM's operations need of policies: the certificate that a request names, under its tags. */
+#include "proto/base/err.h"
+#include "server/api/acm/api.h"
+#include "server/api/acm/tables.h"
+
+int access_certificate(struct access *access)
+{
+    const char *arn = access_member(access, "certificate_arn");
+    scope(certificate_record_free) State__Certificate *record = NULL;
+    struct access_need *need = access_need(
+        access, arn ? access_own_arn(access, arn) : access_arn(access, "acm", "certificate/*"));
+    int r = table_certificate_by_arn(access->txn, arn, &record);
+
+    if (r == 0)
+        ACCESS_TAGS(access, need, record);
+    return r < 0 ? err_up(r) : 0;
+}

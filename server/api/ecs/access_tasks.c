@@ -1,0 +1,287 @@
+/*
+ * What task definitions need of policies, and the calls that start them: iam:PassRole for their
+ * roles, and the caller's own rights for what no execution role fetches.
+ */
+#include <string.h>
+
+#include "proto/arn/arn.h"
+#include "proto/base/err.h"
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+#include "proto/logs/firelens.h"
+#include "proto/task/secret.h"
+#include "server/api/autoscaling/names.h"
+#include "server/api/ecs/access_internal.h"
+#include "server/api/ecs/api.h"
+#include "server/api/ecs/express/express.h"
+#include "server/api/ecs/task/task_role.h"
+#include "server/api/secretsmanager/api.h"
+#include "server/api/ssm/api.h"
+#include "server/api/ssm/tables.h"
+#include "server/api/state/tables.h"
+#include "server/api/text.h"
+
+#define TASKS "ecs-tasks.amazonaws.com"
+
+/* A revision that is not named is the newest one. Gives *out, if there is such a definition. */
+static int find_definition(struct access *access, const char *text, const char **out_arn,
+                           State__TaskDefinition **out)
+{
+    scope(text_free) char *family = NULL;
+    uint32_t revision;
+    int r;
+
+    *out_arn = "*";
+    if (arn_parse_task_definition(text, &family, &revision) != 0)
+        return 0;
+    r = revision ? table_task_definition(access->txn, family, revision, out)
+                 : table_task_definition_newest(access->txn, family, out);
+    if (r < 0)
+        return err_up(r);
+    *out_arn = access_arn(access, "ecs", "task-definition/%s:%u", family,
+                          r == 0 ? (*out)->revision : revision);
+    return 0;
+}
+
+static const ProtobufCMessage *request_part(const struct access *access, const char *name)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(access->request->descriptor, name);
+
+    return field ? message_const_member(access->request, ProtobufCMessage *, field->offset) : NULL;
+}
+
+/* ---- what workers fetch */
+
+int access_value(struct access *access, const char *value_from)
+{
+    scope(secret_reference_fini) struct secret_reference reference = {0};
+    State__Parameter *parameter = NULL;
+    int r = 0;
+
+    secret_reference_read(value_from, &reference);
+    if (!reference.is_arn)
+        r = table_parameter(access->txn, value_from, &parameter);
+    if (!reference.is_arn && (r == 0 || reference.is_parameter))
+        r = access_parameter(access, "ssm:GetParameters", value_from);
+    else if (r >= 0)
+        r = access_secret(access, "secretsmanager:GetSecretValue", value_from);
+    if (parameter)
+        state__parameter__free_unpacked(parameter, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size_t count,
+                        const Ecs__RepositoryCredentials *registry)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < count && r == 0; i++)
+        if (secrets[i]->value_from)
+            r = access_value(access, secrets[i]->value_from);
+    if (registry && registry->credentials_parameter && r == 0)
+        r = access_value(access, registry->credentials_parameter);
+    return err_up(r);
+}
+
+static void need_file(struct access *access, const char *arn)
+{
+    const char *object = arn ? arn_behind(arn, "s3") : NULL;
+
+    if (object)
+        access_action(access, "s3:GetObject", access_text(access, "arn:aws:s3:::%s", object));
+}
+
+/* The files and secrets that workers fetch for a container. */
+static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
+{
+    const Ecs__LogConfiguration *logging = firelens_logging(container);
+    int r;
+
+    for (size_t i = 0; i < container->n_environment_files; i++)
+        need_file(access, container->environment_files[i]->value);
+    need_file(access, firelens_object(container));
+    r = need_secrets(access, container->secrets, container->n_secrets,
+                     container->repository_credentials);
+    if (r == 0 && logging)
+        r = need_secrets(access, logging->secret_options, logging->n_secret_options, NULL);
+    return err_up(r);
+}
+
+static int need_all_fetched(struct access *access, const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++)
+        r = need_fetched(access, spec->container_definitions[i]);
+    return err_up(r);
+}
+
+/* Without an execution role nobody but the caller answers for what tasks are given. */
+static int lacks_role(struct access *access, const char *asked, bool *out)
+{
+    scope(identity_record_free) State__Identity *role = NULL;
+    int r = task_role(access->txn, text_or(asked, ""), &role);
+
+    *out = !role;
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* ---- roles */
+
+/* The role of this member with which tasks run: that of the overrides, else the definition's. */
+static const char *role_of(const char *member, const ProtobufCMessage *overrides,
+                           const State__TaskDefinition *definition)
+{
+    const char *role = overrides ? access_text_in(overrides, member) : NULL;
+
+    return role || !definition || !definition->spec
+               ? role
+               : access_text_in(&definition->spec->base, member);
+}
+
+static int pass_roles(struct access *access, const ProtobufCMessage *overrides,
+                      const State__TaskDefinition *definition)
+{
+    int r = access_pass_role(access, role_of("task_role_arn", overrides, definition), TASKS);
+
+    if (r == 0)
+        r = access_pass_role(access, role_of("execution_role_arn", overrides, definition), TASKS);
+    return err_up(r);
+}
+
+int access_definition_roles(struct access *access, const char *text)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    const char *arn;
+    int r = text ? find_definition(access, text, &arn, &definition) : 0;
+
+    return r < 0 ? err_up(r) : err_up(pass_roles(access, NULL, definition));
+}
+
+int access_ecs_definition_keys(struct access *access, const char *text)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    const char *arn;
+    int r;
+
+    if (!text || !access_wants(access, "ecs:task-"))
+        return 0;
+    r = find_definition(access, text, &arn, &definition);
+    if (r < 0)
+        return err_up(r);
+    access_key(access, &access->request_keys, "ecs:task-definition", arn);
+    if (definition && definition->spec)
+        access_ecs_size(access, definition->spec->cpu, definition->spec->memory);
+    return 0;
+}
+
+/* ---- operations */
+
+int access_definitions(struct access *access)
+{
+    const Ecs__DeleteTaskDefinitionsRequest *request = (const void *)access->request;
+    int r = 0;
+
+    for (size_t i = 0; i < request->n_task_definitions && r == 0; i++) {
+        scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+        const char *arn;
+
+        r = find_definition(access, request->task_definitions[i], &arn, &definition);
+        if (r == 0)
+            r = access_ecs_resource(access, arn);
+    }
+    return err_up(r);
+}
+
+static bool is_privileged(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    for (size_t i = 0; i < spec->n_container_definitions; i++)
+        if (spec->container_definitions[i]->privileged)
+            return true;
+    return false;
+}
+
+int access_register_task_definition(struct access *access)
+{
+    const Ecs__RegisterTaskDefinitionRequest *request = (const void *)access->request;
+    bool answers;
+    int r = lacks_role(access, request->execution_role_arn, &answers);
+
+    access_ecs_size(access, request->cpu, request->memory);
+    access_key(access, &access->request_keys, "ecs:privileged",
+               is_privileged(request) ? "true" : "false");
+    access_need(access, access_arn(access, "ecs", "task-definition/%s:*", request->family));
+    if (r == 0)
+        r = pass_roles(access, access->request, NULL);
+    return r == 0 && answers ? err_up(need_all_fetched(access, request)) : err_up(r);
+}
+
+/* A role that nobody has made can be put in place of one that would refuse the definition's
+ * secrets. */
+static int need_overridden(struct access *access, const ProtobufCMessage *overrides,
+                           const State__TaskDefinition *definition)
+{
+    const char *role = access_text_in(overrides, "execution_role_arn");
+    bool answers = false;
+    int r = role && definition && definition->spec ? lacks_role(access, role, &answers) : 0;
+
+    return r == 0 && answers ? err_up(need_all_fetched(access, definition->spec)) : err_up(r);
+}
+
+/* RunTask and StartTask, which are about the definition that they run. */
+int access_run_task(struct access *access)
+{
+    const ProtobufCMessage *overrides = request_part(access, "overrides");
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    const char *arn;
+    int r = find_definition(access, access_member(access, "task_definition"), &arn, &definition);
+
+    if (r == 0)
+        r = access_ecs_request_keys(access);
+    if (r < 0)
+        return err_up(r);
+    access->created =
+        access_arn(access, "ecs", "task/%s/*", text_or(access_ecs_cluster_name(access), "default"));
+    access_key(access, &access->request_keys, "ecs:task-definition", arn);
+    r = access_ecs_resource(access, arn);
+    if (r == 0)
+        r = pass_roles(access, overrides, definition);
+    if (r == 0 && overrides)
+        r = need_overridden(access, overrides, definition);
+    return err_up(r);
+}
+
+/* The container of an Express service is put into a task definition, and needs what that does. A
+ * new container runs with the roles that the service has, unless the request names others; so does
+ * the present one when its execution role is replaced. */
+int access_express(struct access *access)
+{
+    const Ecs__ExpressGatewayContainer *container =
+        (const void *)request_part(access, "primary_container");
+    const char *arn = container || access_member(access, "execution_role_arn")
+                          ? access_member(access, "service_arn")
+                          : NULL;
+    scope(express_fini) struct express present = {0};
+    struct scaling_resource names;
+    bool answers = false;
+    int r = arn && scaling_resource_parse(arn_behind(arn, "ecs"), &names)
+                ? express_read(access->txn, names.cluster, names.service, &present)
+                : 0;
+
+    if (r < 0)
+        return err_up(r);
+    access_ecs_size(access, access_member(access, "cpu"), access_member(access, "memory"));
+    r = access_service(access);
+    if (r == 0)
+        r = pass_roles(access, access->request, present.definition);
+    if (r == 0)
+        r = need_overridden(access, access->request, present.definition);
+    if (r == 0 && container)
+        r = lacks_role(access, role_of("execution_role_arn", access->request, present.definition),
+                       &answers);
+    if (r == 0 && answers)
+        r = need_secrets(access, container->secrets, container->n_secrets,
+                         container->repository_credentials);
+    return err_up(r);
+}
