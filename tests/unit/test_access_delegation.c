@@ -1,0 +1,379 @@
+/* What acts for a caller needs his rights: roles of tasks, sessions, and trust. And policies with
+ * condition keys that are not supported. */
+#include "proto/codec/json.h"
+#include "proto/codec/message.h"
+#include "server/api/iam/unsupported.h"
+#include "tests/unit/access_world.h"
+
+static void refused_as(const struct login *login, const char *name, const char *request,
+                       const char *piece)
+{
+    scope(json_decref) json_t *answer = call_as(login, name, request);
+
+    ck_assert_msg(number_at(answer, "status") / 100 == 4 && strstr(error_text(answer), piece),
+                  "%s %s: %d %s", name, request, number_at(answer, "status"), error_text(answer));
+}
+
+/* ---- roles of tasks */
+
+#define PASS(role)  "iam:PassRole on resource: " IAM_ARN "role/" role
+#define EXPRESS_WEB "'service_arn':'" ARN "service/default/shop'"
+
+/* The definition app has the task role web and the execution role fetch; web:1 has none. */
+static const struct {
+    const char *operation, *request;
+    const char *denied; /* The role that eve may not pass. */
+    bool needs_it;
+} launches[] = {
+    {"ecs:RunTask", "{'task_definition':'app'}", "web", true},
+    {"ecs:RunTask", "{'task_definition':'" ARN "task-definition/app:1'}", "fetch", true},
+    {"ecs:RunTask", "{'task_definition':'web'}", "web", false},
+    {"ecs:RunTask", "{'task_definition':'web','overrides':{'task_role_arn':'WEB'}}", "web", true},
+    {"ecs:RunTask", "{'task_definition':'app','overrides':{'task_role_arn':'fetch'}}", "web",
+     false},
+    {"ecs:RunTask", "{'task_definition':'app','overrides':{'task_role_arn':''}}", "web", true},
+    {"ecs:StartTask", "{'task_definition':'app','container_instances':['" ONE_WORKER "']}", "web",
+     true},
+    {"ecs:CreateService", "{'service_name':'new','task_definition':'app','desired_count':1}",
+     "fetch", true},
+    {"ecs:UpdateService", "{'service':'web','task_definition':'app'}", "web", true},
+    {"ecs:UpdateService", "{'service':'shop','desired_count':2}", "web", false},
+    {"ecs:CreateTaskSet", "{'cluster':'default','service':'web','task_definition':'app'}", "web",
+     true},
+    {"ecs:CreateExpressGatewayService",
+     "{'infrastructure_role_arn':'r','task_definition_arn':'app'}", "web", true},
+    {"ecs:UpdateExpressGatewayService", "{" EXPRESS_WEB ",'primary_container':{'image':'mine'}}",
+     "web", true},
+    {"ecs:UpdateExpressGatewayService", "{" EXPRESS_WEB ",'health_check_path':'/'}", "web", false},
+    {"codedeploy:CreateDeployment", "{" DEPLOYMENT_GROUP "," REVISION "}", "fetch", true},
+};
+
+TEST(who_starts_tasks_passes_their_roles)
+{
+    open_access();
+    for (size_t i = 0; i < ROWS(launches); i++) {
+        scope(text_free) char *denial = mem_format(PASS("%s"), launches[i].denied);
+        scope(json_decref) json_t *answer = NULL;
+
+        eve_may(ALLOW_ALL ",{'Effect':'Deny','Action':'iam:PassRole','Resource':'" IAM_ARN
+                          "role/%s'}",
+                launches[i].denied);
+        world_force(CALL_NO_LEADER);
+        answer = call_as(&eve, launches[i].operation, launches[i].request);
+        world_force(NO_OUTCOME);
+        ck_assert_msg(launches[i].needs_it ? strstr(error_text(answer), denial) != NULL
+                                           : reached_core(answer),
+                      "%s: %s", launches[i].request, error_text(answer));
+    }
+    close_access();
+}
+
+TEST(overrides_fetch_nothing_that_the_caller_may_not_read)
+{
+    open_access();
+    done_as(&administrator, "ecs:RegisterTaskDefinition",
+            "{'family':'vault','execution_role_arn':'fetch','container_definitions':[{'name':'a',"
+            "'image':'i','memory':64,'secrets':[{'name':'S','value_from':'$secret'}]}]}");
+    eve_may("{'Effect':'Allow','Action':['ecs:RunTask','iam:PassRole'],'Resource':'*'}");
+    done_as(&eve, "ecs:RunTask", "{'task_definition':'vault'}");
+    refused_as(&eve, "ecs:RunTask",
+               "{'task_definition':'vault','overrides':{'execution_role_arn':'nobody'}}",
+               "secretsmanager:GetSecretValue");
+    done_as(&administrator, "ecs:UpdateService", "{'service':'web','task_definition':'vault'}");
+    eve_may("{'Effect':'Allow','Action':['ecs:*','iam:PassRole'],'Resource':'*'}");
+    refused_as(&eve, "ecs:UpdateExpressGatewayService",
+               "{'service_arn':'" ARN "service/default/web','execution_role_arn':'nobody'}",
+               "secretsmanager:GetSecretValue");
+    close_access();
+}
+
+/* ---- tags at creation */
+
+static const struct {
+    const char *operation, *request, *statements;
+} taggers[] = {
+    {"ecs:RunTask", "{'task_definition':'web','tags':[{'key':'a','value':'b'}]}",
+     "{'Effect':'Allow','Action':'ecs:TagResource','Resource':'" ARN
+     "task/default/*','Condition':{'StringEquals':{'ecs:CreateAction':'RunTask'}}}"},
+    {"elasticloadbalancing:CreateListener",
+     "{'load_balancer_arn':'$balancer','protocol':'HTTP','port':81,'default_actions':" TO_GROUP
+     ",'tags':[{'key':'a','value':'b'}]}",
+     "{'Effect':'Allow','Action':'elasticloadbalancing:AddTags','Resource':'" AWS(
+         "elasticloadbalancing") "listener/app/front/*'}"},
+    {"logs:CreateLogGroup", "{'log_group_name':'a','tags':{'a':'b'}}",
+     "{'Effect':'Allow','Action':'logs:TagResource','Resource':'" AWS("logs") "log-group:a'}"},
+    {"logs:CreateLogGroup", "{'log_group_name':'b','tags':{'a':'b'}}",
+     "{'Effect':'Allow','Action':'logs:TagLogGroup','Resource':'" AWS("logs") "log-group:b:*'}"},
+};
+
+TEST(tags_at_creation_need_the_right_to_tag_what_is_created)
+{
+    open_access();
+    for (size_t i = 0; i < ROWS(taggers); i++) {
+        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'}", taggers[i].operation);
+        refused_as(&eve, taggers[i].operation, taggers[i].request, "Tag");
+        eve_may("{'Effect':'Allow','Action':'%s','Resource':'*'},%s", taggers[i].operation,
+                taggers[i].statements);
+        done_as(&eve, taggers[i].operation, taggers[i].request);
+    }
+    close_access();
+}
+
+/* ---- sessions */
+
+#define ASSUME(more) "{'role_arn':'" IAM_ARN "role/door','role_session_name':'eve'" more "}"
+#define UNTRUSTED    "no role trust policy allows"
+
+static void create_door(const char *principal, const char *actions)
+{
+    scope(text_free) char *statement =
+        mem_format("{'Effect':'Allow','Action':[%s],'Principal':{'AWS':%s}}", actions, principal);
+
+    set_document("door", statement);
+    done_as(&administrator, "iam:CreateRole",
+            "{'role_name':'door','assume_role_policy_document':'$door','tags':[{'key':'env','value'"
+            ":'dev'}]}");
+}
+
+static void begin_session(const char *operation, const char *request, struct login *out)
+{
+    scope(json_decref) json_t *answer = call_as(&eve, operation, request);
+
+    read_login(at(answer, "Credentials"), out);
+}
+
+TEST(session_tags_need_the_consent_of_the_role)
+{
+    open_access_at(LEVEL_STRICT_POLICIES);
+    create_door("'000000000000'", "'sts:AssumeRole'");
+    eve_may(ALLOW_ALL);
+    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    refused_as(&eve, "sts:AssumeRole", ASSUME(",'tags':[{'key':'env','value':'prod'}]"),
+               "sts:TagSession");
+    close_access();
+}
+
+TEST(a_session_that_would_not_fit_into_a_request_is_refused)
+{
+    scope(buffer_fini) struct buffer tags = {0};
+    scope(text_free) char *request = NULL;
+
+    for (int i = 0; i < 50; i++)
+        buffer_append_format(&tags, "%s{'key':'%0128d','value':'%0256d'}", i ? "," : "", i, i);
+    request = mem_format(ASSUME(",'tags':[%s]"), buffer_text(&tags));
+    open_access_at(LEVEL_STRICT_POLICIES);
+    create_door("'000000000000'", "'sts:*'");
+    eve_may(ALLOW_ALL);
+    refused_as(&eve, "sts:AssumeRole", request, "make a token of more than");
+    close_access();
+}
+
+TEST(a_session_token_makes_nothing_that_outlasts_it)
+{
+    static struct login session;
+
+    open_access_at(LEVEL_STRICT_POLICIES);
+    create_door("'000000000000'", "'sts:AssumeRole'");
+    eve_may(ALLOW_ALL);
+    begin_session("sts:GetSessionToken", NULL, &session);
+    done_as(&session, "ecs:ListClusters", NULL);
+    done_as(&session, "sts:AssumeRole", ASSUME(""));
+    refused_as(&session, "sts:GetSessionToken", NULL, "with session credentials");
+    refused_as(&session, "iam:CreateAccessKey", NULL, "credentials of GetSessionToken");
+    refused_as(&session, "cais:CreateAccessKey", "{'name':'k'}", "credentials of GetSessionToken");
+    close_access();
+}
+
+/* ---- trust */
+
+static void delete_eve(void)
+{
+    scope(text_free) char *request =
+        mem_format("{'user_name':'eve','access_key_id':'%s'}", eve.key);
+
+    done_as(&administrator, "iam:DeleteAccessKey", request);
+    done_as(&administrator, "iam:DeleteUser", request);
+}
+
+static const char *const spellings_of_eve[] = {
+    "'" IAM_ARN "user/eve'",
+    "['" IAM_ARN "user/ann','" IAM_ARN "user\\/eve']",
+};
+
+TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spellings_of_eve))
+{
+    open_access_at(LEVEL_STRICT_POLICIES);
+    create_door(spellings_of_eve[_i], "'sts:AssumeRole'");
+    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    delete_eve();
+    create_eve();
+    refused_as(&eve, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
+    close_access();
+}
+
+TEST(trust_policies_stay_as_they_are_below_level_3)
+{
+    open_access_at(LEVEL_STRICT_POLICIES - 1);
+    create_door(spellings_of_eve[0], "'sts:AssumeRole'");
+    delete_eve();
+    create_eve();
+    done_as(&eve, "sts:AssumeRole", ASSUME(""));
+    close_access();
+}
+
+TEST(trust_follows_a_renamed_user)
+{
+    static struct login renamed;
+
+    open_access_at(LEVEL_STRICT_POLICIES);
+    create_door(spellings_of_eve[0], "'sts:AssumeRole'");
+    done_as(&administrator, "iam:UpdateUser",
+            "{'user_name':'eve','new_user_name':'eva','new_path':'/a/'}");
+    renamed = eve;
+    create_eve();
+    done_as(&renamed, "sts:AssumeRole", ASSUME(""));
+    refused_as(&eve, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
+    close_access();
+}
+
+static const char *const spellings_of_first[] = {
+    "'" IAM_ARN "role/first'",
+    "'arn:aws:sts::000000000000:assumed-role/first/eve'",
+};
+
+TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spellings_of_first))
+{
+    static const char first[] = "{'role_name':'first','assume_role_policy_document':'$trust',"
+                                "'role_arn':'" IAM_ARN "role/first','role_session_name':'eve'}";
+    static struct login session;
+
+    open_access_at(LEVEL_STRICT_POLICIES);
+    eve_may(ALLOW_ALL);
+    done_as(&administrator, "iam:CreateRole", first);
+    create_door(spellings_of_first[_i], "'sts:AssumeRole'");
+    begin_session("sts:AssumeRole", first, &session);
+    done_as(&session, "sts:AssumeRole", ASSUME(""));
+    done_as(&administrator, "iam:DeleteRole", first);
+    done_as(&administrator, "iam:CreateRole", first);
+    begin_session("sts:AssumeRole", first, &session);
+    refused_as(&session, "sts:AssumeRole", ASSUME(""), UNTRUSTED);
+    close_access();
+}
+
+TEST(the_id_of_a_deleted_user_cannot_be_put_into_a_policy)
+{
+    open_access_at(LEVEL_STRICT_POLICIES);
+    set_document("door",
+                 "{'Effect':'Allow','Action':'sts:AssumeRole','Principal':{'AWS':'AIDAGONE'}}");
+    refused_as(&administrator, "iam:CreateRole",
+               "{'role_name':'door','assume_role_policy_document':'$door'}", "Invalid principal");
+    close_access();
+}
+
+/* ---- keys that are not supported */
+
+#define IF_GATEWAY "'Condition':{'StringEquals':{'ecs:gateway':'g'}}"
+
+static void set_unsupported_documents(void)
+{
+    set_document("identity",
+                 ALLOW_ALL ",{'Effect':'Deny','Action':'*','Resource':'*'," IF_GATEWAY "}");
+    set_document("variable",
+                 "{'Effect':'Allow','Action':'*','Resource':'arn:aws:ecs:*:*:${ecs:gateway}'}");
+    set_document("trusting",
+                 "{'Effect':'Allow','Action':'sts:AssumeRole','Principal':'*'," IF_GATEWAY "}");
+    set_document("resource",
+                 "{'Effect':'Allow','Action':'*','Principal':'*','Resource':'*'," IF_GATEWAY "}");
+}
+
+/* Members for all requests that bring a policy. Gives. */
+static json_t *policy_members(const char *document)
+{
+    json_t *members = parsed(
+        "{'user_name':'eve','group_name':'g','role_name':'r','policy_name':'p','policy_arn':"
+        "'" IAM_ARN "policy/p',"
+        "'role_arn':'" IAM_ARN "role/r','role_session_name':'eve','queue_name':'q','queue_url':'q','name':'t',"
+        "'topic_arn':'" AWS("sns") "t','attribute_name':'Policy'}");
+
+    json_object_update_new(members, json_pack("{sssssssss{ss}}", "policy_document", document,
+                                              "policy", document, "assume_role_policy_document",
+                                              document, "attribute_value", document, "attributes",
+                                              "Policy", expanded(document)));
+    return members;
+}
+
+static const char *const putters[][2] = {
+    {"iam:PutUserPolicy", "$identity"},      {"iam:PutUserPolicy", "$variable"},
+    {"iam:PutGroupPolicy", "$identity"},     {"iam:PutRolePolicy", "$identity"},
+    {"iam:CreatePolicy", "$identity"},       {"iam:CreatePolicyVersion", "$identity"},
+    {"iam:CreateRole", "$trusting"},         {"iam:UpdateAssumeRolePolicy", "$trusting"},
+    {"sts:AssumeRole", "$identity"},         {"sqs:CreateQueue", "$resource"},
+    {"sqs:SetQueueAttributes", "$resource"}, {"sns:CreateTopic", "$resource"},
+    {"sns:SetTopicAttributes", "$resource"},
+};
+
+TEST(a_new_policy_with_an_unsupported_key_is_refused)
+{
+    open_access_at(LEVEL_STRICT_POLICIES);
+    set_unsupported_documents();
+    for (size_t i = 0; i < ROWS(putters); i++) {
+        scope(json_decref) json_t *members = policy_members(putters[i][1]);
+        scope(json_decref) json_t *answer =
+            send_as(&administrator, operation_called(putters[i][0]), members);
+
+        ck_assert_msg(strstr(error_text(answer), "\"ecs:gateway\" is not supported"), "%s: %s",
+                      putters[i][0], error_text(answer));
+    }
+    eve_may("{'Effect':'Allow','Action':'*','Resource':'*','Condition':{'StringEquals':{'kms:"
+            "ViaService':'s'}}}");
+    close_access();
+}
+
+/* Past the API's front, as an older version took it. */
+static void store(const char *name, const char *document)
+{
+    const struct operation *operation = operation_called(name);
+    scope(json_decref) json_t *members = policy_members(document);
+    scope(json_decref) json_t *json = message_of(operation->request, members);
+    scope(text_free) char *text = json_dumps(json, 0);
+    scope(message_free) ProtobufCMessage *request = NULL;
+    struct stamp stamp = {.time_ms = world.time_ms, .rng = &world.rng};
+    Command__Problem *problem = NULL;
+    Command__Command *command;
+
+    ck_assert_int_eq(
+        json_parse(operation->request, (struct bytes){text, strlen(text)}, &request, &problem), 0);
+    command = command_build(operation, request, &stamp);
+    world_do(command);
+    command_release(command, request);
+}
+
+static void note_policy(void *context, const char *owner, const char *policy, const char *key,
+                        bool denies)
+{
+    buffer_append_format(context, "%s, %s, %s, %d; ", owner, policy, key, denies);
+}
+
+TEST(a_stored_deny_with_an_unsupported_key_denies_in_its_service_and_is_reported)
+{
+    scope(buffer_fini) struct buffer found = {0};
+    struct txn *txn;
+
+    open_access_at(LEVEL_STRICT_POLICIES);
+    set_unsupported_documents();
+    store("iam:PutUserPolicy", "$identity");
+    store("iam:CreatePolicy", "$variable");
+    store("iam:CreateRole", "$trusting");
+    store("sqs:CreateQueue", "$resource");
+    store("sns:CreateTopic", "$resource");
+    refused_as(&eve, "ecs:ListClusters", NULL, "ecs:gateway is not supported");
+    done_as(&eve, "iam:ListUsers", NULL);
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(unsupported_policies_find(txn, note_policy, &found), 0);
+    txn_abort(txn);
+    ck_assert_str_eq(buffer_text(&found),
+                     "policy p, v1, ecs:gateway, 0; user eve, p, ecs:gateway, 1; "
+                     "role r, trust policy, ecs:gateway, 0; queue q, Policy, ecs:gateway, 0; "
+                     "topic t, Policy, ecs:gateway, 0; ");
+    close_access();
+}
