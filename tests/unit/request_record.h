@@ -25,7 +25,7 @@ static inline void record_needs(struct audit_record *record, const struct operat
 
     ck_assert_int_eq(table_settings(txn, &settings), 0);
     access.settings = settings;
-    ck_assert_int_eq(operation_access(operation)(&access), 0);
+    ck_assert_int_eq(access_ask(&access), 0);
     ck_assert_msg(access.needs || operation_access(operation) == access_free, "%s needs nothing",
                   operation->name);
     audit_record_caller(record, settings, &caller, "arn:aws:iam::0:user/ann", NULL, NULL);

@@ -21,6 +21,7 @@ TEST(each_is_a_policy_under_its_arn)
         ck_assert_ptr_eq(managed_policy_find(arn), managed);
         ck_assert_uint_gt(strlen(managed->description), 0);
         ck_assert_uint_le(policy_chars(policy), 6144);
+        ck_assert_ptr_null(policy_unsupported_key(policy, false));
         if (i > 0)
             ck_assert_str_lt(managed_policy_at(i - 1)->name, managed->name);
     }

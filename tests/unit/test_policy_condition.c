@@ -161,6 +161,34 @@ TEST(a_condition_holds_or_not, .rows = ROWS(rows))
                   rows[_i].keys);
 }
 
+static const struct {
+    const char *action, *keys;
+    bool lenient, is_allowed;
+} undecidable[] = {
+    {"ecs:RunTask", "", false, false},
+    {"ecs:RunTask", "", true, true},
+    {"sqs:SendMessage", "", false, true},
+    {"ecs:RunTask", "ecs:gateway=other", false, true}, /* A simulation can give any key. */
+};
+
+TEST(a_deny_with_an_unsupported_key_holds_in_its_service, .rows = ROWS(undecidable))
+{
+    static const char text[] =
+        "{'Version':'2012-10-17','Statement':[{'Effect':'Allow','Action':'*','Resource':'*'},"
+        "{'Effect':'Deny','Action':'*','Resource':'*',"
+        "'Condition':{'StringEquals':{'ecs:gateway':'g'}}}]}";
+    scope(some_keys_fini) struct some_keys keys;
+    struct policy_question question = {.principal = {.arn = ANN},
+                                       .action = undecidable[_i].action,
+                                       .resource = "*",
+                                       .lenient = undecidable[_i].lenient};
+
+    some_keys_init(&keys, undecidable[_i].keys);
+    question.keys = keys.keys;
+    question.key_count = keys.count;
+    ck_assert(allows(text, &question) == undecidable[_i].is_allowed);
+}
+
 /* Before variables came, they were texts like others. */
 TEST(the_old_version_has_no_variables)
 {
