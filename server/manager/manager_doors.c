@@ -12,6 +12,7 @@
 #include "server/manager/controllers/capacity_scaler.h"
 #include "server/manager/controllers/dns_server.h"
 #include "server/manager/controllers/scaler.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/dispatch/rpc_server.h"
 #include "server/manager/experiments/experiments.h"
 #include "server/manager/gateway/image_registry.h"
@@ -116,7 +117,7 @@ static void report_policies(struct env *env)
 {
     scope(txn_abort) struct txn *txn = NULL;
 
-    if (env_read(env, &txn) == 0)
+    if (read_stale(env, &txn) == 0)
         (void)unsupported_policies_find(txn, log_unsupported, NULL);
 }
 

@@ -451,36 +451,37 @@ static const struct access_api {
      "{'name':'daily','rule':'daily','resource_arn':'" AWS(
          "events") "rule/"
                    "daily','event_pattern':'$pattern','event':'$pattern','ids':['t'],'targets':[{'"
-                   "id':'t','arn':'" AWS("sqs") "jobs'}],'target_arn':'" AWS("sqs") "jobs','"
-                                                                                    "entries':[{'"
-                                                                                    "source':'shop'"
-                                                                                    ",'detail_type'"
-                                                                                    ":'sale','"
-                                                                                    "detail':'{}'}]"
-                                                                                    ",'"
-                                                                                    "authorization_"
-                                                                                    "type':'BASIC',"
-                                                                                    "'auth_"
-                                                                                    "parameters':{'"
-                                                                                    "basic_auth_"
-                                                                                    "parameters':{'"
-                                                                                    "username':'u',"
-                                                                                    "'password':'p'"
-                                                                                    "}},'"
-                                                                                    "connection_"
-                                                                                    "arn':'" AWS("e"
-                                                                                                 "v"
-                                                                                                 "e"
-                                                                                                 "n"
-                                                                                                 "t"
-                                                                                                 "s") "connection/daily/1','invocation_endpoint':'https://a.example/','http_method':'POST'}"},
+                   "id':'t','arn':'" AWS("sqs") "jobs'}],'target_arn':'" AWS(
+                       "sqs") "jobs','"
+                              "entries':[{'"
+                              "source':'shop'"
+                              ",'detail_type'"
+                              ":'sale','"
+                              "detail':'{}'}]"
+                              ",'"
+                              "authorization_"
+                              "type':'BASIC',"
+                              "'auth_"
+                              "parameters':{'"
+                              "basic_auth_"
+                              "parameters':{'"
+                              "username':'u',"
+                              "'password':'p'"
+                              "}},'"
+                              "connection_"
+                              "arn':'" AWS("e"
+                                           "v"
+                                           "e"
+                                           "n"
+                                           "t"
+                                           "s") "connection/daily/1','invocation_endpoint':'https:/"
+                                                "/a.example/','http_method':'POST'}"},
     {"fis", API_ROWS(fis_rows), "TagResource",
      "{" TEMPLATE ",'id':'$template','experiment_template_id':'$template','experiment_id':'$"
-                  "experiment','resource_arn':'$template_arn','resource_type':'aws:ecs:task'}"},
+     "experiment','resource_arn':'$template_arn','resource_type':'aws:ecs:task'}"},
     {"iam", API_ROWS(iam_rows), NULL,
      "{'user_name':'ann','group_name':'crew','role_name':'web','policy_name':'p','policy_arn':"
-     "'" IAM_ARN "policy/p','permissions_boundary':'" IAM_ARN
-     "policy/"
+     "'" IAM_ARN "policy/p','permissions_boundary':'" IAM_ARN "policy/"
      "p','policy_document':'$allow','assume_role_policy_document':'$trust','description':'d','"
      "access_key_id':'$key','status':'Active','version_id':'v1','policy_source_arn':'" IAM_ARN
      "user/"
@@ -493,19 +494,18 @@ static const struct access_api {
                  ":'1'}],'log_event_messages':['a'],'log_stream_name':'s','log_events':[{'"
                  "timestamp':1,'message':'a'}]}"},
     {"scheduler", API_ROWS(scheduler_rows), "TagResource",
-     "{'name':'night','group_name':'night','resource_arn':'" AWS("scheduler") "schedule-group/"
-                                                                              "night','schedule_"
-                                                                              "expression':'rate(1 "
-                                                                              "day)','flexible_"
-                                                                              "time_window':{'mode'"
-                                                                              ":'OFF'},'target':{'"
-                                                                              "arn':'" AWS(
-                                                                                  "sqs") "jobs','"
-                                                                                         "role_arn'"
-                                                                                         ":"
-                                                                                         "'" IAM_ARN
-                                                                                         "role/"
-                                                                                         "web'}}"},
+     "{'name':'night','group_name':'night','resource_arn':'" AWS(
+         "scheduler") "schedule-group/"
+                      "night','schedule_"
+                      "expression':'rate(1 "
+                      "day)','flexible_"
+                      "time_window':{'mode'"
+                      ":'OFF'},'target':{'"
+                      "arn':'" AWS("sqs") "jobs','"
+                                          "role_arn'"
+                                          ":"
+                                          "'" IAM_ARN "role/"
+                                          "web'}}"},
     {"secretsmanager", API_ROWS(secretsmanager_rows), "TagResource",
      "{'name':'db','secret_id':'db','secret_id_list':['db'],'secret_string':'s'}"},
     {"servicediscovery", API_ROWS(servicediscovery_rows), "TagResource",
@@ -514,13 +514,13 @@ static const struct access_api {
      ":{'AWS_INSTANCE_IPV4':'10.0.0.1'},'status':'HEALTHY','resource_arn':'$registry_arn','"
      "namespace_name':'TOWN','service_name':'API','operation_id':'$operation'}"},
     {"sns", API_ROWS(sns_rows), "TagResource",
-     "{'name':'news','topic_arn':'" AWS(
-         "sns") "news','resource_arn':'" AWS("sns") "news','subscription_arn':'$subscription','"
-                                                    "attribute_name':'DisplayName','attribute_"
-                                                    "value':'true','protocol':'sqs','endpoint':"
-                                                    "'" AWS("sqs") "jobs','message':'m','publish_"
-                                                                   "batch_request_entries':[{'id':'"
-                                                                   "1','message':'m'}]}"},
+     "{'name':'news','topic_arn':'" AWS("sns") "news','resource_arn':'" AWS(
+         "sns") "news','subscription_arn':'$subscription','"
+                "attribute_name':'DisplayName','attribute_"
+                "value':'true','protocol':'sqs','endpoint':"
+                "'" AWS("sqs") "jobs','message':'m','publish_"
+                               "batch_request_entries':[{'id':'"
+                               "1','message':'m'}]}"},
     {"sqs", API_ROWS(sqs_rows), "TagQueue",
      "{'queue_name':'jobs','queue_url':'jobs','source_arn':'" AWS(
          "sqs") "jobs','destination_arn':'" AWS("sqs") "jobs','message_body':'m','receipt_handle':'"

@@ -3,6 +3,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/unsupported.h"
+#include "server/manager/logs/destination.h"
 #include "tests/unit/access_world.h"
 
 static void refused_as(const struct login *login, const char *name, const char *request,
@@ -84,6 +85,38 @@ TEST(overrides_fetch_nothing_that_the_caller_may_not_read)
     refused_as(&eve, "ecs:UpdateExpressGatewayService",
                "{'service_arn':'" ARN "service/default/web','execution_role_arn':'nobody'}",
                "secretsmanager:GetSecretValue");
+    close_access();
+}
+
+static const char *const log_denials[] = {"prod", "dev"};
+
+TEST(an_execution_role_writes_logs_under_the_tags_of_the_group, .rows = ROWS(log_denials))
+{
+    scope(text_free) char *statements =
+        mem_format(ALLOW_ALL ",{'Effect':'Deny','Action':'logs:*','Resource':'*','Condition':{'"
+                             "StringEquals':{'aws:ResourceTag/env':'%s'}}}",
+                   log_denials[_i]);
+    struct destination destination = {0};
+    scope(json_decref) json_t *answer = NULL;
+    struct txn *txn;
+
+    open_access();
+    set_document("writer", statements);
+    done_as(&administrator, "iam:PutRolePolicy",
+            "{'role_name':'fetch','policy_name':'p','policy_document':'$writer'}");
+    done_as(&administrator, "ecs:RegisterTaskDefinition",
+            "{'family':'talker','execution_role_arn':'fetch','container_definitions':[{'name':'a','"
+            "image':'i','memory':64,"
+            "'log_configuration':{'log_driver':'awslogs','options':{'awslogs-group':'web','awslogs-"
+            "region':'us-east-1'}}}]}");
+    answer = call_as(&administrator, "ecs:RunTask", "{'task_definition':'talker'}");
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(destination_find(txn, ONE_WORKER,
+                                      strrchr(text_at(answer, "tasks.0.taskArn"), '/') + 1, "a",
+                                      &destination),
+                     _i == 0 ? DESTINATION_REFUSED : 0);
+    destination_fini(&destination);
+    txn_abort(txn);
     close_access();
 }
 
@@ -289,11 +322,12 @@ static void set_unsupported_documents(void)
 /* Members for all requests that bring a policy. Gives. */
 static json_t *policy_members(const char *document)
 {
-    json_t *members = parsed(
-        "{'user_name':'eve','group_name':'g','role_name':'r','policy_name':'p','policy_arn':"
-        "'" IAM_ARN "policy/p',"
-        "'role_arn':'" IAM_ARN "role/r','role_session_name':'eve','queue_name':'q','queue_url':'q','name':'t',"
-        "'topic_arn':'" AWS("sns") "t','attribute_name':'Policy'}");
+    json_t *members =
+        parsed("{'user_name':'eve','group_name':'g','role_name':'r','policy_name':'p','policy_arn':"
+               "'" IAM_ARN "policy/p',"
+               "'role_arn':'" IAM_ARN
+               "role/r','role_session_name':'eve','queue_name':'q','queue_url':'q','name':'t',"
+               "'topic_arn':'" AWS("sns") "t','attribute_name':'Policy'}");
 
     json_object_update_new(members, json_pack("{sssssssss{ss}}", "policy_document", document,
                                               "policy", document, "assume_role_policy_document",

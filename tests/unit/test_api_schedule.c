@@ -16,7 +16,8 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS };
 static void open_with_role(void)
 {
     events_world_open();
-    make_role("s", "scheduler", "`sqs:SendMessage`,`events:PutEvents`,`ecs:RunTask`,`ecs:TagResource`");
+    make_role("s", "scheduler",
+              "`sqs:SendMessage`,`events:PutEvents`,`ecs:RunTask`,`ecs:TagResource`");
     make_queue("q", "");
 }
 
