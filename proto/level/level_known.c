@@ -363,9 +363,16 @@ static const struct level_row rows[] = {
     {&scaling__customized_metric_specification__descriptor, "statistic", 2},
     {&scaling__customized_metric_specification__descriptor, "unit", 2},
     {&scaling__customized_metric_specification__descriptor, "metrics", 2},
+    {&command__fail_deployment__descriptor, NULL, 3},
+    {&ecs__deployment_alarms__descriptor, "enable", 3},
+    {&state__deployment__descriptor, "bake_ms", 3},
+    {&state__service_deployment__descriptor, "watches_alarms", 3},
+    {&state__service_deployment__descriptor, "triggered_alarms", 3},
+    {&ecs__register_task_definition_request__descriptor, "empty_lists", 3},
+    {&ec2__modify_subnet_attribute_request__descriptor, "private_dns_hostname_type_on_launch", 3},
 };
 
-/* Members and values that 0.1.0 refuses. */
+/* Members and values that the releases before their level refuse. */
 static const struct level_row refused[] = {
     {&ecs__create_service_request__descriptor, "load_balancers", 2},
     {&ecs__create_service_request__descriptor, "role", 2},
@@ -382,6 +389,7 @@ static const struct level_row refused[] = {
     {&ecs__register_task_definition_request__descriptor, "enable_fault_injection", 2},
     {&scaling__put_scaling_policy_request__descriptor, "step_scaling_policy_configuration", 2},
     {&scaling__customized_metric_specification__descriptor, NULL, 2},
+    {&ecs__deployment_alarms__descriptor, "enable", 3},
 };
 
 const struct levels levels_known = {
