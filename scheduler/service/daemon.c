@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/schedule.h"
+#include "scheduler/service/bake.h"
 #include "scheduler/service/daemon_internal.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
@@ -224,7 +225,8 @@ static void note(struct round *round)
 {
     struct service *service = round->service;
     bool older = older_left(service);
-    bool whole = !older && !round->moving && round->ready == round->desired && !has_failed(round);
+    bool whole = !older && !round->moving && round->ready == round->desired && !has_failed(round) &&
+                 !bake_goes_on(round->view, service->primary, round->now_ms);
     bool completes = whole && service->primary->rollout == DEPLOY_GOING;
     char *unplaced = tell_unplaced(round);
     char *stuck = tell_stuck(round, older);

@@ -7,6 +7,7 @@
 #include "scheduler/placement/place_group.h"
 #include "scheduler/placement/scale_in.h"
 #include "scheduler/schedule.h"
+#include "scheduler/service/bake.h"
 #include "scheduler/service/daemon.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/service/rolling_update.h"
@@ -79,6 +80,14 @@ static bool concerns(const struct look *look, const struct deployment *deploymen
     return !look->alone || deployment == look->primary;
 }
 
+/* A deleted service loses all its tasks, however its last rollout went. */
+static enum deploy_rollout rollout(const struct look *look)
+{
+    if (look->service->status != VIEW_SERVICE_ACTIVE || !look->primary)
+        return DEPLOY_GOING;
+    return look->primary->rollout;
+}
+
 static void decide(struct look *look)
 {
     struct service *service = look->service;
@@ -87,7 +96,7 @@ static void decide(struct look *look)
         .desired_count = desired_count(look),
         .minimum_percent = balance_moves(service) ? 100 : service->minimum_healthy_percent,
         .maximum_percent = service->maximum_percent,
-        .rollout = look->primary ? look->primary->rollout : DEPLOY_GOING,
+        .rollout = rollout(look),
     };
     list_each (link, &service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
@@ -454,6 +463,8 @@ static void look_at(struct look *look)
         look_at_each(look);
     } else if (service->primary) {
         decide(look);
+        if (look->next.complete && bake_goes_on(look->view, look->primary, look->now_ms))
+            look->next.complete = look->next.steady = false;
         start(look);
         stop(look);
         replace_unhealthy(look);

@@ -125,6 +125,7 @@ struct view_deployment {
     bool primary;
     enum deploy_rollout rollout;
     bool breaker_active; /* The circuit breaker counts its failures until a task is healthy. */
+    uint64_t bake_ms;    /* Its rollout completes this long after it has replaced all tasks. */
     uint32_t cpu;        /* Of one task. */
     uint32_t memory;
     const struct view_port *ports;

@@ -117,6 +117,8 @@ struct deployment {
     bool known;
     bool listed; /* Only used within view_put_service(). */
     enum deploy_rollout rollout;
+    uint64_t bake_ms;
+    uint64_t baked_ms; /* When its bake time ends; 0: that has not begun. */
     bool breaker_active;
     bool became_healthy; /* A task did; not proposed yet. Resets the circuit breaker. */
     char *id;

@@ -90,6 +90,7 @@ static void put_deployment(struct view *view, struct service *service,
 
     set_text(&deployment->id, from->id);
     deployment->rollout = from->rollout;
+    deployment->bake_ms = from->bake_ms;
     deployment->breaker_active = from->breaker_active;
     deployment->need.cpu = from->cpu;
     deployment->need.memory = from->memory;

@@ -99,6 +99,22 @@ def test_a_user_takes_a_deployment_back(lab):
     assert {task.id for task in lab.wait_serving(3)} == tasks
 
 
+def test_an_alarm_takes_a_deployment_back(lab):
+    lab.web(1)
+    wait_until("a completed deployment", lambda: lab.service()["deployments"][0]["rolloutState"] == "COMPLETED")
+    good = lab.service()["taskDefinition"]
+    watch = lab.client(service="cloudwatch")
+    watch.put_composite_alarm(AlarmName="errors", AlarmRule="FALSE")
+    alarms = {"alarmNames": ["errors"], "enable": True, "rollback": True}
+    arn = call(lab, "UpdateService", service="web", taskDefinition=register(lab),
+               deploymentConfiguration={"alarms": alarms})["service"]["currentServiceDeployment"]
+    watch.put_composite_alarm(AlarmName="errors", AlarmRule="TRUE")
+    ended = wait_status(lab, arn, "ROLLBACK_SUCCESSFUL")
+    assert ended["alarms"] == {"status": "TRIGGERED", "alarmNames": ["errors"], "triggeredAlarmNames": ["errors"]}
+    assert {task.definition for task in lab.wait_serving(1)} == {good.rpartition("/")[2]}
+    call(lab, "UpdateService", service="web", deploymentConfiguration={"alarms": {**alarms, "enable": False}})
+
+
 def health_check(script):
     """As often as ECS allows, and one failure counts. A slow machine is no failure."""
     return {"command": ["CMD-SHELL", script], "interval": 5, "timeout": 60, "retries": 1}

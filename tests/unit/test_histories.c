@@ -2,6 +2,8 @@
  * Histories of services, by chance: they are scaled, deployed, fail and are rolled back; tasks die;
  * workers are lost, drained and return; plans are applied late, in any order, or refused. At each
  * step the bounds hold and no worker has more than it can take, and in the end all is as desired.
+ * In every fourth history the services are deleted instead, as they are then, and come to their
+ * end.
  *
  * CAIS_HISTORIES says how many there are (10000).
  */
@@ -254,6 +256,22 @@ static void check_end(void)
     ck_assert_uint_eq(world.next_wakeup_ms, PLAN_NEVER);
 }
 
+static void delete_all(void)
+{
+    for (size_t i = 0; i < world.service_count; i++) {
+        world.services[i].status = VIEW_SERVICE_DRAINING;
+        world_put_service(&world, &world.services[i]);
+    }
+    for (uint64_t seq = 1; seq <= world.worker_count; seq++)
+        world_return(&world, seq);
+    for (int i = 0; i < 4; i++)
+        world_pass(&world, 250);
+    for (size_t i = 0; i < world.service_count; i++) {
+        ck_assert_int_eq(world.services[i].status, VIEW_SERVICE_INACTIVE);
+        ck_assert_uint_eq(world_staying(&world, &world.services[i]), 0);
+    }
+}
+
 static void tell_history(uint64_t seed)
 {
     struct flying flying = {0};
@@ -264,8 +282,12 @@ static void tell_history(uint64_t seed)
     for (int step = 0; step < STEPS; step++)
         something_happens(&flying, &rng);
     land_all(&flying, &rng);
-    end();
-    check_end();
+    if (rng_below(&rng, 4) == 0) {
+        delete_all();
+    } else {
+        end();
+        check_end();
+    }
     world_fini(&world);
 }
 

@@ -306,8 +306,12 @@ static const struct question refused[] = {
      UNSUPPORTED, "serviceConnectConfiguration.services.ingressPortOverride"},
     {TYPE(create_service),
      "{'serviceName':'web','taskDefinition':'w','desiredCount':1,"
+     "'deploymentConfiguration':{'alarms':{'enable':true,'rollback':true,'alarmNames':[]}}}",
+     PARAMETER, "deploymentConfiguration.alarms.alarmNames cannot be empty"},
+    {TYPE(create_service),
+     "{'serviceName':'web','deploymentController':{'type':'EXTERNAL'},"
      "'deploymentConfiguration':{'alarms':{'enable':true,'rollback':true,'alarmNames':['a']}}}",
-     UNSUPPORTED, "deploymentConfiguration.alarms"},
+     PARAMETER, "Deployment alarms can only be used"},
     {TYPE(create_service),
      "{'serviceName':'web','taskDefinition':'w','desiredCount':1,"
      "'deploymentConfiguration':{'deploymentCircuitBreaker':{'enable':true,'rollback':true,"

@@ -8,10 +8,12 @@
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/alarms/names.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/operation.h"
 #include "server/base/log.h"
 #include "server/manager/controllers/alarms_look.h"
 #include "server/manager/core/call.h"
+#include "server/manager/core/visibility.h"
 #include "server/manager/core_loop.h"
 
 enum {
@@ -30,58 +32,79 @@ struct alarms {
     int r;
     Command__MoveAlarm **moves;
     size_t count;
+    Command__FailDeployment **failures;
+    size_t failure_count;
 };
 
 /* A change on its way through the core. */
 struct change {
     struct call call;
-    Command__MoveAlarm *move;
+    ProtobufCMessage *request;
 };
 
 /* ---- changes */
+
+/* Internal: clients cannot ask for these. */
+static const struct operation move_alarm = {
+    .name = "MoveAlarm", .request = &command__move_alarm__descriptor, .way = OPERATION_CHANGES};
+static const struct operation fail_deployment = {.name = "FailDeployment",
+                                                 .request = &command__fail_deployment__descriptor,
+                                                 .way = OPERATION_CHANGES};
+
+static void log_move(const Command__MoveAlarm *move)
+{
+    log_info("alarm.changed alarm=\"%s\" state=%s", move->name, alarm_state_name(move->state));
+}
 
 static void change_done(struct call *call)
 {
     struct change *change = list_entry(call, struct change, call);
     const Command__Problem *problem = call->result ? call->result->problem : NULL;
 
-    if (call->outcome == CALL_DONE && !problem)
-        log_info("alarm.changed alarm=\"%s\" state=%s", change->move->name,
-                 alarm_state_name(change->move->state));
+    if (call->outcome == CALL_DONE && !problem && call->operation == &move_alarm)
+        log_move((const Command__MoveAlarm *)change->request);
     if (call->result)
         command__command_result__free_unpacked(call->result, NULL);
-    message_free(&change->move->base);
+    message_free(change->request);
     free(change);
 }
 
-/* Internal: clients cannot ask for it. */
-static const struct operation move_alarm = {
-    .name = "MoveAlarm", .request = &command__move_alarm__descriptor, .way = OPERATION_CHANGES};
-
-/* Takes move. If this manager does not lead any more, the next leader looks itself. */
-static void submit(struct alarms *alarms, bool leads, Command__MoveAlarm *move)
+/* Takes request. If this manager does not lead any more, the next leader looks itself. */
+static void submit(struct alarms *alarms, bool leads, const struct operation *operation,
+                   ProtobufCMessage *request)
 {
     struct change *change;
 
     if (alarms->is_closing || !leads) {
-        message_free(&move->base);
+        message_free(request);
         return;
     }
     change = mem_new(struct change);
-    change->move = move;
+    change->request = request;
     change->call = (struct call){
-        .operation = &move_alarm, .write = true, .request = &move->base, .done = change_done};
+        .operation = operation, .write = true, .request = request, .done = change_done};
     core_submit(alarms->config.core, &change->call);
 }
 
 /* ---- looks */
 
+static int poll_deployments(struct alarms *alarms)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(alarms->config.env, &txn);
+
+    return err_up(r < 0 ? r
+                        : deployment_alarms_poll(txn, &alarms->failures, &alarms->failure_count));
+}
+
 static void look(uv_work_t *work)
 {
     struct alarms *alarms = work->data;
 
-    alarms->r = alarms_look(alarms->memory, alarms->config.env, alarms->config.metrics,
-                            core_loop_wall_ms(), &alarms->moves, &alarms->count);
+    alarms->r = poll_deployments(alarms);
+    if (alarms->r == 0)
+        alarms->r = alarms_look(alarms->memory, alarms->config.env, alarms->config.metrics,
+                                core_loop_wall_ms(), &alarms->moves, &alarms->count);
 }
 
 static void alarms_free(struct alarms *alarms)
@@ -104,11 +127,13 @@ static void looked(uv_work_t *work, int status)
         log_error("alarms.failed error=\"%s\"", strerror(-alarms->r));
     if (alarms->r == ALARMS_LOOK_LATER && !alarms->is_closing)
         must_succeed(uv_timer_start(&alarms->timer, due, LATER_MS, 0));
+    for (size_t i = 0; i < alarms->failure_count; i++)
+        submit(alarms, core.ready, &fail_deployment, &alarms->failures[i]->base);
     for (size_t i = 0; i < alarms->count; i++)
-        submit(alarms, core.ready, alarms->moves[i]);
-    free(alarms->moves);
-    alarms->moves = NULL;
-    alarms->count = 0;
+        submit(alarms, core.ready, &move_alarm, &alarms->moves[i]->base);
+    free(steal(alarms->failures));
+    free(steal(alarms->moves));
+    alarms->count = alarms->failure_count = 0;
     if (alarms->is_closed)
         alarms_free(alarms);
 }

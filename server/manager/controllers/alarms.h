@@ -2,6 +2,7 @@
  * CloudWatch's alarms: while this manager leads, it looks at them every ten seconds of the clock
  * (alarms_look.h), on another thread than the loop's, and submits changes of their states to the
  * core. These are calls like any other, so one that rests on an old form of an alarm is refused.
+ * The same look finds the deployments that alarms make fail (server/api/ecs/deployment/alarms.h).
  *
  * Belongs to the core's loop.
  */

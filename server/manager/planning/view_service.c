@@ -116,6 +116,7 @@ static int add_deployment(void *context, const State__Deployment *deployment)
         .primary = deployment->seq == all->service->primary_deployment_seq,
         .rollout = rollout_of(deployment->rollout_state),
         .breaker_active = deployment_is_doubted(all->service, deployment),
+        .bake_ms = deployment->bake_ms,
         .cpu = feed.definition ? feed.definition->cpu : 0,
         .memory = feed.definition ? feed.definition->memory : 0,
         .ports = feed.wish.ports,

@@ -7,6 +7,7 @@
 #include "server/api/cloudwatch/alarms/tables_write.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/cloudwatch/api.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/state/tags.h"
 #include "storage/key.h"
 
@@ -304,6 +305,8 @@ int apply_change_alarm(struct apply *a, const void *message)
         return out_up(untag(a, body->untag_resource));
     case COMMAND__CHANGE_ALARM__REQUEST_MOVE_ALARM:
         return out_up(move(a, body->move_alarm));
+    case COMMAND__CHANGE_ALARM__REQUEST_FAIL_DEPLOYMENT:
+        return out_up(apply_fail_deployment(a, body->fail_deployment));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The change has no known body.");
     }

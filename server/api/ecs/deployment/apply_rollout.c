@@ -11,6 +11,7 @@
 
 #include "proto/base/mem.h"
 #include "server/api/ec2/attach/task_attachment.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
@@ -138,6 +139,8 @@ int rollout_begin(struct apply *a, struct loaded *service, const char *id,
     state_changes_add_service(a, record, STATE_CHANGE_DEPLOYMENT_IN_PROGRESS, &deployment);
     r = record_begin(a, record, &deployment);
     if (r == 0)
+        r = deployment_alarms_begin(a, record, &deployment);
+    if (r == 0)
         r = table_put_deployment(a->txn, &deployment);
     if (r == 0)
         r = record_revision(a, record, &deployment, NULL);
@@ -240,6 +243,7 @@ static void begin_again(struct apply *a, struct loaded *back, const State__Deplo
     deployment->start_after_ms = 0;
     deployment->breaker_failures = 0;
     deployment->proven = false;
+    deployment->bake_ms = 0;
     text_set(&deployment->rollout_reason, reason);
     back->changed = true;
 }

@@ -9,6 +9,7 @@
 #include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/connect/connect.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/deployment/traffic.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
@@ -255,11 +256,11 @@ static Ecs__Rollback *rollback_of(const struct subject *subject,
 }
 
 static Ecs__ServiceDeploymentRollbackMonitorsStatus__Value
-breaker_status(const State__ServiceDeployment *record)
+monitor_status(const State__ServiceDeployment *record, bool is_enabled, bool is_triggered)
 {
-    if (!record->breaker)
+    if (!is_enabled)
         return ECS__SERVICE_DEPLOYMENT_ROLLBACK_MONITORS_STATUS__VALUE__DISABLED;
-    if (record->breaker->triggered)
+    if (is_triggered)
         return ECS__SERVICE_DEPLOYMENT_ROLLBACK_MONITORS_STATUS__VALUE__TRIGGERED;
     return record->finished_ms || record->stopped_ms
                ? ECS__SERVICE_DEPLOYMENT_ROLLBACK_MONITORS_STATUS__VALUE__MONITORING_COMPLETE
@@ -271,10 +272,29 @@ static Ecs__ServiceDeploymentCircuitBreaker *breaker_of(const State__ServiceDepl
     Ecs__ServiceDeploymentCircuitBreaker *breaker = mem_new(Ecs__ServiceDeploymentCircuitBreaker);
 
     ecs__service_deployment_circuit_breaker__init(breaker);
-    SET(breaker, status, breaker_status(record));
+    SET(breaker, status,
+        monitor_status(record, record->breaker, record->breaker && record->breaker->triggered));
     SET(breaker, failure_count, as_count(record->breaker ? record->breaker->failures : 0));
     SET(breaker, threshold, as_count(record->breaker ? record->breaker->threshold : 0));
     return breaker;
+}
+
+/* NULL: none were asked for. Takes the names of the triggered ones. */
+static Ecs__ServiceDeploymentAlarms *alarms_of(State__ServiceDeployment *record)
+{
+    const Ecs__DeploymentAlarms *asked = deployment_alarms_of(record->configuration);
+    Ecs__ServiceDeploymentAlarms *alarms;
+
+    if (!asked)
+        return NULL;
+    alarms = mem_new(Ecs__ServiceDeploymentAlarms);
+    ecs__service_deployment_alarms__init(alarms);
+    SET(alarms, status,
+        monitor_status(record, record->watches_alarms, record->n_triggered_alarms > 0));
+    for (size_t i = 0; i < asked->n_alarm_names; i++)
+        ADD(alarms, alarm_names, mem_string(asked->alarm_names[i]));
+    MOVE_LIST(alarms, triggered_alarm_names, record, triggered_alarms);
+    return alarms;
 }
 
 static Ecs__ServiceDeploymentLifecycleStage__Value stage_of(State__ShiftStage stage)
@@ -316,6 +336,7 @@ static Ecs__ServiceDeployment *deployment_of(const struct subject *subject,
     SET_TIME(deployment, updated_at, record->updated_ms);
     SET_TIME(deployment, finished_at, record->finished_ms);
     SET_TIME(deployment, stopped_at, record->stopped_ms);
+    deployment->alarms = alarms_of(record);
     deployment->deployment_configuration = steal(record->configuration);
     deployment->rollback = rollback_of(subject, record->rollback);
     deployment->deployment_circuit_breaker = breaker_of(record);

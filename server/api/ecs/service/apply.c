@@ -7,6 +7,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/connect/connect.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
@@ -377,6 +378,9 @@ static int check_merged(struct apply *a, const State__Service *service,
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
                             "A change of deploymentController is not supported by Cais: delete the "
                             "service, and create it with the other one.");
+    if (deployment_alarms_of(request->deployment_configuration) &&
+        (service_is_external(service->spec) || service_is_code_deploy(service->spec)))
+        return invalid(a, DEPLOYMENT_ALARMS_NEED_ECS);
     set_percents(&after, request->deployment_configuration);
     if (request->deployment_configuration && after.maximum_percent == 100 &&
         after.minimum_healthy_percent == 100)

@@ -2,11 +2,13 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
 #include "server/api/validate_check.h"
 
 enum { MAXIMUM_PERCENT = 200, MINIMUM_HEALTHY_PERCENT = 100 }; /* ECS's defaults. */
+enum { ALARMS_MAX = 100, ALARM_NAME_CHARS = 255 };
 
 static void check_breaker(struct check *check, const Ecs__DeploymentCircuitBreaker *asked)
 {
@@ -15,6 +17,22 @@ static void check_breaker(struct check *check, const Ecs__DeploymentCircuitBreak
     if (threshold)
         check_range(check, "thresholdConfiguration.value", threshold->has_value, threshold->value,
                     1, INT32_MAX);
+}
+
+static void check_alarms(struct check *check, const Ecs__DeploymentAlarms *asked)
+{
+    static const char member[] = "deploymentConfiguration.alarms.alarmNames";
+
+    if (!asked)
+        return;
+    if (asked->n_alarm_names == 0)
+        check_parameter(check, "%s cannot be empty if alarms are enabled.", member);
+    check_count(check, member, asked->n_alarm_names, ALARMS_MAX);
+    for (size_t i = 0; i < asked->n_alarm_names; i++) {
+        if (!*asked->alarm_names[i])
+            check_parameter(check, "%s cannot have an empty name.", member);
+        check_length(check, member, asked->alarm_names[i], ALARM_NAME_CHARS);
+    }
 }
 
 /* Members that an update leaves out are checked by ECS's defaults here; apply checks them as the
@@ -34,8 +52,7 @@ static void check_deployment(struct check *check, const Ecs__DeploymentConfigura
         check_parameter(check, "Both maximumPercent and minimumHealthyPercent cannot be 100 as "
                                "this will block deployments.");
     check_breaker(check, asked->deployment_circuit_breaker);
-    check_unsupported(check, asked->alarms && asked->alarms->has_enable && asked->alarms->enable,
-                      "deploymentConfiguration.alarms");
+    check_alarms(check, deployment_alarms_of(asked));
     check_unsupported(check, asked->early_success_criteria && asked->early_success_criteria->enable,
                       "deploymentConfiguration.earlySuccessCriteria");
 }
@@ -193,6 +210,9 @@ void validate_create_service(struct check *check, const void *message)
         check_workload(check, request, daemon);
     if (service_is_code_deploy(request))
         check_code_deploy(check, request);
+    if (deployment_alarms_of(request->deployment_configuration) &&
+        (service_is_external(request) || service_is_code_deploy(request)))
+        check_parameter(check, DEPLOYMENT_ALARMS_NEED_ECS);
     check_desired_count(check, request->has_desired_count, request->desired_count);
     check_deployment(check, request->deployment_configuration, daemon ? 100 : MAXIMUM_PERCENT,
                      daemon ? 0 : MINIMUM_HEALTHY_PERCENT);

@@ -1,0 +1,100 @@
+/* Deployments that watch alarms: their beginning, and FailDeployment. */
+#include <errno.h>
+
+#include "proto/codec/message.h"
+#include "server/api/cloudwatch/alarms/plan.h"
+#include "server/api/cloudwatch/alarms/tables.h"
+#include "server/api/ecs/deployment/alarms.h"
+#include "server/api/render.h"
+#include "server/api/state/apply_internal.h"
+
+enum {
+    BAKE_MAX_MS = 5 * 60 * 1000,
+    NOTICE_MS = 30 * 1000, /* For the leader to evaluate an alarm, and then to poll it. */
+};
+
+/* How long the alarm takes to go off if all is bad from now on, within a period. */
+static uint64_t bake_ms_of(const State__Alarm *alarm)
+{
+    struct alarm_plan plan;
+    uint64_t ms;
+
+    if (!alarm->metric || !alarm_plan_read(alarm->metric, &plan))
+        return BAKE_MAX_MS;
+    ms = ((uint64_t)alarm->metric->evaluation_periods + 1) * plan.period_ms + NOTICE_MS;
+    return ms < BAKE_MAX_MS ? ms : BAKE_MAX_MS;
+}
+
+/* What the alarms are at the beginning of a deployment. Missing ones count for nothing. */
+struct survey {
+    bool is_off; /* One of them is in the state ALARM. */
+    uint64_t bake_ms;
+};
+
+static int survey_add(struct txn *txn, const char *name, struct survey *survey)
+{
+    State__Alarm *alarm;
+    int r = table_alarm(txn, name, &alarm);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    survey->is_off |= alarm->state == STATE__ALARM_STATE__ALARM_ALARM;
+    if (bake_ms_of(alarm) > survey->bake_ms)
+        survey->bake_ms = bake_ms_of(alarm);
+    message_free(&alarm->base);
+    return 0;
+}
+
+int deployment_alarms_begin(struct apply *a, const State__Service *service,
+                            State__Deployment *deployment)
+{
+    const Ecs__DeploymentAlarms *alarms =
+        deployment_alarms_of(service->spec ? service->spec->deployment_configuration : NULL);
+    struct survey survey = {0};
+    struct loaded *record;
+    int r = 0;
+
+    if (!alarms)
+        return 0;
+    for (size_t i = 0; i < alarms->n_alarm_names && r == 0; i++)
+        r = survey_add(a->txn, alarms->alarm_names[i], &survey);
+    if (r < 0 || survey.is_off) /* As in ECS: this deployment may be the fix. */
+        return err_up(r);
+    r = load_service_deployment(a, service->seq, deployment->seq, &record);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    record->service_deployment->watches_alarms = true;
+    record->changed = true;
+    deployment->bake_ms = survey.bake_ms;
+    return 0;
+}
+
+static bool is_watching(const State__Service *service, const State__ServiceDeployment *record)
+{
+    return service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
+           service->primary_deployment_seq == record->deployment_seq && record->watches_alarms &&
+           record->course == STATE__COURSE__COURSE_IN_PROGRESS &&
+           deployment_alarms_of(record->configuration);
+}
+
+int apply_fail_deployment(struct apply *a, const Command__FailDeployment *body)
+{
+    struct rollout_failure failure = {.cause = "ECS deployment", .what = "alarm detected"};
+    struct loaded *service, *loaded;
+    State__ServiceDeployment *record;
+    int r = load_service(a, body->service_seq, &service);
+
+    if (r == 0)
+        r = load_service_deployment(a, body->service_seq, body->deployment_seq, &loaded);
+    if (r < 0)
+        return err_up(r);
+    if (r > 0 || !is_watching(service->service, loaded->service_deployment))
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_CONFLICT,
+                            "The service deployment is over.");
+    record = loaded->service_deployment;
+    for (size_t i = 0; i < body->n_alarm_names; i++)
+        ADD(record, triggered_alarms, mem_string(body->alarm_names[i]));
+    loaded->changed = true;
+    failure.back = record->configuration->alarms->rollback;
+    return err_up(rollout_fail(a, service, &failure));
+}

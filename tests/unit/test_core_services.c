@@ -1,0 +1,446 @@
+/* Whole lives of services, with the real scheduler and tables: they are deleted in every state, and
+ * alarms make their deployments fail. */
+#define WORLD_CORES 1
+
+#include "proto/arn/arn.h"
+#include "proto/codec/json.h"
+#include "proto/codec/message.h"
+#include "server/api/ecs/deployment/alarms.h"
+#include "server/api/elbv2/names.h"
+#include "server/api/elbv2/tables.h"
+#include "tests/unit/cases.h"
+#include "tests/unit/core_workers.h"
+
+enum { STEPS_MAX = 10, TURNS = 60, SECOND_MS = 1000, MINUTE_MS = 60000, HEALTHY_MS = 5000 };
+
+static size_t crash_from[WORKERS]; /* A worker's tasks from this one on end at once. */
+
+/* ---- what the tables have */
+
+static struct txn *reading(void)
+{
+    struct txn *txn;
+
+    ck_assert_int_eq(env_read(leader()->env, &txn), 0);
+    return txn;
+}
+
+static State__Service *web(void)
+{
+    scope(txn_abort) struct txn *txn = reading();
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    State__Service *service;
+
+    ck_assert_int_eq(table_cluster_by_name(txn, "default", &cluster), 0);
+    ck_assert_int_eq(table_service_by_name(txn, cluster->seq, "web", &service), 0);
+    return service;
+}
+
+static int keep_deployment(void *context, const State__Deployment *deployment)
+{
+    State__Deployment **kept = context;
+
+    deployment_record_free(*kept);
+    *kept = (State__Deployment *)message_copy(&deployment->base);
+    return 0;
+}
+
+static State__Deployment *newest_deployment(void)
+{
+    scope(service_record_free) State__Service *service = web();
+    scope(txn_abort) struct txn *txn = reading();
+    State__Deployment *newest = NULL;
+
+    ck_assert_int_eq(table_deployments(txn, service->seq, keep_deployment, &newest), 0);
+    return newest;
+}
+
+static int keep_record(void *context, const State__ServiceDeployment *record)
+{
+    *(ProtobufCMessage **)context = message_copy(&record->base);
+    return 1;
+}
+
+static State__ServiceDeployment *newest_record(void)
+{
+    scope(service_record_free) State__Service *service = web();
+    scope(txn_abort) struct txn *txn = reading();
+    ProtobufCMessage *newest = NULL;
+
+    ck_assert_int_eq(table_service_deployments(txn, service->seq, UINT64_MAX, keep_record, &newest),
+                     0);
+    return (State__ServiceDeployment *)newest;
+}
+
+static int keep_listener(void *context, const State__Listener *listener)
+{
+    *(ProtobufCMessage **)context = message_copy(&listener->base);
+    return 1;
+}
+
+/* What "$" and this letter stand for in a request: the newest Deployment or task Set, the blue or
+ * the green target Group (G, g), the load Balancer or its Listener. Gives. */
+static char *name_of(char letter)
+{
+    scope(deployment_record_free) State__Deployment *deployment =
+        letter == 'D' || letter == 'S' ? newest_deployment() : NULL;
+    scope(txn_abort) struct txn *txn = reading();
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    scope(message_free) ProtobufCMessage *listener = NULL;
+
+    ck_assert_int_eq(table_settings(txn, &settings), 0);
+    if (deployment)
+        return letter == 'S' ? mem_string(deployment->id)
+                             : arn_service_deployment(settings, "default", "web", deployment->id);
+    ck_assert_int_eq(table_target_group_by_name(txn, letter == 'g' ? "green" : "blue", &group), 0);
+    ck_assert_int_eq(table_load_balancer_by_name(txn, "web", &balancer), 0);
+    ck_assert_int_eq(table_listeners(txn, balancer->seq, keep_listener, &listener), 0);
+    if (letter == 'L')
+        return listener_arn(settings, balancer, (State__Listener *)listener);
+    return letter == 'B' ? balancer_arn(settings, balancer) : target_group_arn(settings, group);
+}
+
+/* ---- what happens */
+
+/* Let time pass, and then all do what is due. */
+static void pass(uint64_t ms)
+{
+    wall_ahead_ms += ms;
+    for (int turn = 0; turn < TURNS; turn++) {
+        for (size_t i = 0; i < WORKERS; i++)
+            for (size_t j = crash_from[i]; j < workers[i].task_count; j++)
+                workers[i].tasks[j].running = false;
+        run_with_workers(1);
+    }
+}
+
+static void pass_times(int times, uint64_t ms)
+{
+    for (int i = 0; i < times; i++)
+        pass(ms);
+}
+
+static void set_crashing(bool crash)
+{
+    for (size_t i = 0; i < WORKERS; i++)
+        crash_from[i] = crash ? workers[i].task_count : SIZE_MAX;
+}
+
+/* "Operation {...}", in which ' stands for ". */
+static void request(const char *step)
+{
+    scope(text_free) char *name = mem_format("%.*s", (int)strcspn(step, " "), step);
+    const struct operation *operation = operation_named(name);
+    scope(buffer_fini) struct buffer body = {0};
+    scope(message_free) ProtobufCMessage *message = NULL;
+    Command__Problem *problem = NULL;
+
+    for (const char *at = step + strlen(name); *at; at++) {
+        scope(text_free) char *named = *at == '$' ? name_of(*++at) : NULL;
+
+        if (named)
+            buffer_append_text(&body, named);
+        else
+            buffer_append(&body, *at == '\'' ? "\"" : at, 1);
+    }
+    ck_assert_msg(operation != NULL, "%s", name);
+    if (json_parse(operation->request, (struct bytes){body.base, body.len}, &message, &problem) ==
+        0)
+        validate_request(message, &problem);
+    ck_assert_msg(!problem, "%s: %s", name, problem ? problem->text : "");
+    ask_well(leader(), name, message);
+    pass(0);
+}
+
+/* As the leader's controller of alarms does. Returns how many deployments fail. */
+static size_t poll_alarms(void)
+{
+    static const struct operation fail = {.name = "FailDeployment",
+                                          .request = &command__fail_deployment__descriptor,
+                                          .way = OPERATION_CHANGES};
+    struct txn *txn = reading();
+    Command__FailDeployment **found;
+    size_t count;
+
+    ck_assert_int_eq(deployment_alarms_poll(txn, &found, &count), 0);
+    txn_abort(txn);
+    for (size_t i = 0; i < count; i++) {
+        ask_operation(leader(), &fail, found[i]);
+        ck_assert_ptr_null(asked.call.result->problem);
+        ask_operation(leader(), &fail, found[i]); /* One that comes late changes nothing. */
+        ck_assert_ptr_nonnull(asked.call.result->problem);
+        message_free(&found[i]->base);
+    }
+    free(found);
+    pass(0);
+    return count;
+}
+
+#define SETTLE "settle" /* All that can be done without a user is done. */
+#define GO_ON  "go on"  /* New tasks become healthy, and replace the old ones. */
+#define CRASH  "crash"  /* New tasks end at once. */
+#define POLL   "poll"
+
+static void play(const char *const steps[STEPS_MAX])
+{
+    for (size_t i = 0; i < STEPS_MAX && steps[i]; i++) {
+        if (strcmp(steps[i], SETTLE) == 0)
+            pass_times(8, 2 * MINUTE_MS);
+        else if (strcmp(steps[i], GO_ON) == 0)
+            pass_times(3, HEALTHY_MS + SECOND_MS);
+        else if (strcmp(steps[i], CRASH) == 0)
+            set_crashing(true);
+        else if (strcmp(steps[i], POLL) == 0)
+            poll_alarms();
+        else
+            request(steps[i]);
+    }
+}
+
+#define PLAY(...) play((const char *const[STEPS_MAX]){__VA_ARGS__})
+
+#define CREATE(more)   "CreateService {'serviceName':'web','taskDefinition':'web'" more "}"
+#define REPLICAS(how)  CREATE(",'desiredCount':2,'deploymentConfiguration':{" how "}")
+#define DAEMON(how)    CREATE(",'schedulingStrategy':'DAEMON','deploymentConfiguration':{" how "}")
+#define UPDATE         "UpdateService {'service':'web','forceNewDeployment':true}"
+#define STOP(how)      "StopServiceDeployment {'serviceDeploymentArn':'$D','stopType':'" how "'}"
+#define BREAKER(back)  "'deploymentCircuitBreaker':{'enable':true,'rollback':" #back "}"
+#define STRATEGY(name) "'strategy':'" name "','bakeTimeInMinutes':600"
+#define ALARMS(back)   "'alarms':{'alarmNames':['none','errors'],'enable':true,'rollback':" #back "}"
+#define SET_ALARM(state)                                                                           \
+    "cloudwatch.SetAlarmState {'AlarmName':'errors','StateValue':'" state "','StateReason':'r'}"
+#define PAUSE ",'lifecycleHooks':[{'targetType':'PAUSE','lifecycleStages':['POST_SCALE_UP']}]"
+#define EXTERNAL                                                                                   \
+    "CreateService {'serviceName':'web','desiredCount':2,"                                         \
+    "'deploymentController':{'type':'EXTERNAL'}}"
+#define TASK_SET                                                                                   \
+    "CreateTaskSet {'cluster':'default','service':'web','taskDefinition':'web',"                   \
+    "'scale':{'unit':'PERCENT','value':100}}"
+#define BALANCED(more)                                                                             \
+    CREATE(",'desiredCount':2,'loadBalancers':[{'targetGroupArn':'$G','containerName':'app',"      \
+           "'containerPort':80}]" more)
+#define CODE_DEPLOY BALANCED(",'deploymentController':{'type':'CODE_DEPLOY'}")
+#define CODE_DEPLOY_GROUP                                                                          \
+    "CodeDeploy_20141006.CreateDeploymentGroup {'applicationName':'shop',"                         \
+    "'deploymentGroupName':'web','serviceRoleArn':'r',"                                            \
+    "'ecsServices':[{'clusterName':'default','serviceName':'web'}],"                               \
+    "'loadBalancerInfo':{'targetGroupPairInfoList':[{'targetGroups':[{'name':'blue'},"             \
+    "{'name':'green'}],'prodTrafficRoute':{'listenerArns':['$L']}}]}}"
+#define CODE_DEPLOYMENT                                                                            \
+    "CodeDeploy_20141006.CreateDeployment {'applicationName':'shop','deploymentGroupName':'web',"  \
+    "'revision':{'revisionType':'AppSpecContent','appSpecContent':{'content':'version: 0.0\\n"     \
+    "Resources: [{web: {Type: AWS::ECS::Service, Properties: {TaskDefinition: web, "               \
+    "LoadBalancerInfo: {ContainerName: app, ContainerPort: 80}}}}]'}}}"
+
+#define NO_DRAINING(group)                                                                         \
+    "elasticloadbalancing.ModifyTargetGroupAttributes {'TargetGroupArn':'" group                   \
+    "','Attributes':["                                                                             \
+    "{'Key':'deregistration_delay.timeout_seconds','Value':'0'}]}"
+
+static void configure(struct core_config *config)
+{
+    config->healthy_after_ms = HEALTHY_MS;
+}
+
+/* The alarm takes 3 + 1 periods of 10 s, and 30 s more: deployments bake for 70 s. Targets do
+ * not drain, since nobody here would report that they have. */
+static void furnish(void)
+{
+    world_configures = configure;
+    set_up();
+    add_workers();
+    set_crashing(false);
+    pass_times(3, 0);
+    PLAY(
+        "RegisterTaskDefinition {'family':'web','containerDefinitions':[{'name':'app','image':'x',"
+        "'memory':64,'portMappings':[{'containerPort':80}]}]}",
+        "cloudwatch.PutMetricAlarm {'AlarmName':'errors','Namespace':'n','MetricName':'m',"
+        "'Statistic':'Sum','Period':10,'EvaluationPeriods':3,'Threshold':1,"
+        "'ComparisonOperator':'GreaterThanThreshold'}",
+        "elasticloadbalancing.CreateLoadBalancer {'Name':'web'}",
+        "elasticloadbalancing.CreateTargetGroup {'Name':'blue','Protocol':'HTTP','Port':80}",
+        "elasticloadbalancing.CreateTargetGroup {'Name':'green','Protocol':'HTTP','Port':80}",
+        NO_DRAINING("$G"), NO_DRAINING("$g"),
+        "elasticloadbalancing.CreateListener {'LoadBalancerArn':'$B','Protocol':'HTTP','Port':80,"
+        "'DefaultActions':[{'Type':'forward','TargetGroupArn':'$G'}]}",
+        "CodeDeploy_20141006.CreateApplication {'applicationName':'shop','computePlatform':'ECS'}");
+}
+
+static size_t running(void)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < WORKERS; i++)
+        count += running_on(i);
+    return count;
+}
+
+/* ---- deleting */
+
+#define GOING  STATE__ROLLOUT_STATE__ROLLOUT_IN_PROGRESS
+#define DONE   STATE__ROLLOUT_STATE__ROLLOUT_COMPLETED
+#define FAILED STATE__ROLLOUT_STATE__ROLLOUT_FAILED
+
+static const struct {
+    const char *state;
+    State__RolloutState newest; /* Of the newest deployment, when the service is deleted. */
+    const char *steps[STEPS_MAX];
+} states[] = {
+    {"starting", GOING, {REPLICAS("")}},
+    {"steady", DONE, {REPLICAS(""), SETTLE}},
+    {"rolling", GOING, {REPLICAS(""), SETTLE, UPDATE}},
+    {"first deployment aborted", FAILED, {REPLICAS(""), STOP("ABORT")}},
+    {"aborted", FAILED, {REPLICAS(""), SETTLE, UPDATE, STOP("ABORT"), SETTLE}},
+    {"rolling back", FAILED, {REPLICAS(ALARMS(true)), SETTLE, UPDATE, GO_ON, STOP("ROLLBACK")}},
+    {"backing off", GOING, {REPLICAS(""), SETTLE, CRASH, UPDATE, SETTLE}},
+    {"breaker open", FAILED, {REPLICAS(BREAKER(false)), SETTLE, CRASH, UPDATE, SETTLE}},
+    {"breaker rolled back", DONE, {REPLICAS(BREAKER(true)), SETTLE, CRASH, UPDATE, SETTLE}},
+    {"baking", GOING, {REPLICAS(ALARMS(true)), GO_ON}},
+    {"failed by an alarm", FAILED, {REPLICAS(ALARMS(true)), GO_ON, SET_ALARM("ALARM"), POLL}},
+    {"blue/green scaling up", GOING, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE}},
+    {"blue/green baking", GOING, {REPLICAS(STRATEGY("BLUE_GREEN")), SETTLE, UPDATE, SETTLE}},
+    {"blue/green paused", GOING, {REPLICAS(STRATEGY("BLUE_GREEN") PAUSE), SETTLE}},
+    {"blue/green aborted", FAILED, {REPLICAS(STRATEGY("BLUE_GREEN")), STOP("ABORT"), SETTLE}},
+    {"linear", GOING, {REPLICAS(STRATEGY("LINEAR")), SETTLE, UPDATE, SETTLE}},
+    {"linear aborted", FAILED, {REPLICAS(STRATEGY("LINEAR")), STOP("ABORT"), SETTLE}},
+    {"canary", GOING, {REPLICAS(STRATEGY("CANARY")), SETTLE, UPDATE, GO_ON}},
+    {"canary aborted", FAILED, {REPLICAS(STRATEGY("CANARY")), STOP("ABORT"), SETTLE}},
+    {"daemon starting", GOING, {DAEMON("")}},
+    {"daemon steady", DONE, {DAEMON(""), SETTLE}},
+    {"daemon rolling", GOING, {DAEMON(""), SETTLE, UPDATE}},
+    {"daemon aborted", FAILED, {DAEMON(""), SETTLE, UPDATE, STOP("ABORT"), SETTLE}},
+    {"task sets", GOING, {EXTERNAL, TASK_SET, SETTLE, TASK_SET}},
+    {"a task set deleted",
+     GOING,
+     {EXTERNAL, TASK_SET, TASK_SET, SETTLE,
+      "DeleteTaskSet {'cluster':'default','service':'web','taskSet':'$S','force':true}"}},
+    {"behind a load balancer", GOING, {BALANCED(""), SETTLE}},
+    {"behind a load balancer, aborted", FAILED, {BALANCED(""), STOP("ABORT")}},
+    {"CodeDeploy", GOING, {CODE_DEPLOY, SETTLE}},
+    {"CodeDeploy deploying", GOING, {CODE_DEPLOY, CODE_DEPLOY_GROUP, CODE_DEPLOYMENT, SETTLE}},
+};
+
+TEST(a_service_that_is_deleted_ends_and_its_name_is_free, .rows = ROWS(states))
+{
+    scope(deployment_record_free) State__Deployment *newest = NULL;
+    scope(service_record_free) State__Service *deleted = NULL, *again = NULL;
+    scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
+
+    play(states[_i].steps);
+    newest = newest_deployment();
+    ck_assert_msg(running() > 0, "%s: no task runs", states[_i].state);
+    ck_assert_msg(newest->task_set || newest->rollout_state == states[_i].newest, "%s: rollout %d",
+                  states[_i].state, newest->rollout_state);
+    PLAY("DeleteService {'service':'web','force':true}", SETTLE);
+    deleted = web();
+    ck_assert_msg(deleted->status == STATE__SERVICE_STATUS__SERVICE_INACTIVE, "%s: it stays",
+                  states[_i].state);
+    ck_assert_uint_eq(running(), 0);
+
+    set_crashing(false);
+    PLAY(CREATE(",'desiredCount':1"), SETTLE);
+    again = web();
+    record = newest_record();
+    ck_assert_uint_ne(again->seq, deleted->seq);
+    ck_assert(again->steady);
+    ck_assert_uint_eq(again->completed_deployment_seq, 0);
+    ck_assert_uint_eq(record->n_sources, 0);
+    ck_assert_uint_eq(running(), 1);
+}
+
+/* ---- alarms */
+
+#define COURSE(name) STATE__COURSE__COURSE_##name
+
+static const struct {
+    const char *what;
+    State__Course course;
+    bool triggered;
+    const char *steps[STEPS_MAX]; /* After the service was created, and has settled. */
+    const char *create;
+} watched[] = {
+    {"while tasks start",
+     COURSE(ROLLBACK_SUCCESSFUL),
+     true,
+     {UPDATE, SET_ALARM("ALARM"), POLL},
+     REPLICAS(ALARMS(true))},
+    {"while it bakes",
+     COURSE(ROLLBACK_SUCCESSFUL),
+     true,
+     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     REPLICAS(ALARMS(true))},
+    {"without a rollback",
+     COURSE(STOPPED),
+     true,
+     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     REPLICAS(ALARMS(false))},
+    {"of a daemon",
+     COURSE(ROLLBACK_SUCCESSFUL),
+     true,
+     {UPDATE, GO_ON, SET_ALARM("ALARM"), POLL},
+     DAEMON(ALARMS(true))},
+    {"while traffic shifts",
+     COURSE(ROLLBACK_SUCCESSFUL),
+     true,
+     {UPDATE, SETTLE, SET_ALARM("ALARM"), POLL},
+     REPLICAS(STRATEGY("CANARY") "," ALARMS(true))},
+    {"that stays OK",
+     COURSE(SUCCESSFUL),
+     false,
+     {UPDATE, SET_ALARM("OK"), POLL},
+     REPLICAS(ALARMS(true))},
+    {"that was off before",
+     COURSE(SUCCESSFUL),
+     false,
+     {SET_ALARM("ALARM"), UPDATE, POLL},
+     REPLICAS(ALARMS(true))},
+    {"after the bake time",
+     COURSE(SUCCESSFUL),
+     false,
+     {UPDATE, SETTLE, SET_ALARM("ALARM"), POLL},
+     REPLICAS(ALARMS(true))},
+    {"that is not enabled",
+     COURSE(SUCCESSFUL),
+     false,
+     {UPDATE, SET_ALARM("ALARM"), POLL},
+     REPLICAS("'alarms':{'alarmNames':['errors'],'enable':false,'rollback':true}")},
+};
+
+TEST(an_alarm_makes_a_deployment_fail, .rows = ROWS(watched))
+{
+    scope(service_deployment_record_free) State__ServiceDeployment *record = NULL;
+
+    PLAY(watched[_i].create, SETTLE);
+    play(watched[_i].steps);
+    ck_assert_uint_eq(poll_alarms(), 0); /* A rollback watches none. */
+    PLAY(SETTLE);
+    record = newest_record();
+    ck_assert_msg(record->course == watched[_i].course, "%s: course %d", watched[_i].what,
+                  record->course);
+    ck_assert_uint_eq(record->n_triggered_alarms, watched[_i].triggered);
+    if (!watched[_i].triggered)
+        return;
+    ck_assert_str_eq(record->triggered_alarms[0], "errors");
+    ck_assert_str_eq(record->reason, "ECS deployment: alarm detected.");
+}
+
+static State__RolloutState newest_rollout(void)
+{
+    scope(deployment_record_free) State__Deployment *newest = newest_deployment();
+
+    return newest->rollout_state;
+}
+
+TEST(a_deployment_bakes_for_as_long_as_its_alarm_takes)
+{
+    PLAY(REPLICAS(ALARMS(true)));
+    pass(HEALTHY_MS + SECOND_MS);
+    pass(65 * SECOND_MS);
+    ck_assert_int_eq(newest_rollout(), GOING);
+    pass(6 * SECOND_MS);
+    ck_assert_int_eq(newest_rollout(), DONE);
+}
+
+SUITE(.set_up = furnish, .tear_down = tear_down);
