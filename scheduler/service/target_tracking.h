@@ -17,6 +17,7 @@
 
 struct track_rules {
     uint64_t out_after_ms, in_after_ms;
+    uint64_t warm_up_ms; /* What a task uses is not measured before it has run for so long. */
 };
 
 /* Sums up the needed counts of several measurements. */

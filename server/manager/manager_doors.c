@@ -198,7 +198,8 @@ static int open_rpc(struct manager *manager)
 static void open_scaler(struct manager *manager)
 {
     const struct scaler_config config = {
-        .rules = {manager->options.scale_out_after_ms, manager->options.scale_in_after_ms},
+        .rules = {manager->options.scale_out_after_ms, manager->options.scale_in_after_ms,
+                  manager->options.healthy_after_ms},
         .core = manager->core,
         .env = manager->store.env,
         .usages = manager->usages,

@@ -9,7 +9,8 @@
 #include "tests/unit/traffic_told.h"
 #include "tests/unit/usages_told.h"
 
-static const struct track_rules rules = {.out_after_ms = 2000, .in_after_ms = 5000};
+static const struct track_rules rules = {
+    .out_after_ms = 2000, .in_after_ms = 5000, .warm_up_ms = 40000};
 enum { OTHER_SEQ = 3 };
 static struct scale_memory *memory;
 static uint64_t service, now_ms, cpu_ms, requests;
@@ -196,6 +197,83 @@ TEST(a_busy_service_is_scaled_out_and_an_idle_one_in)
     ck_assert_uint_eq(desired(), 5);
     ck_assert_uint_eq(after_seconds(50, 0, 10), 0); /* Its cooldown goes on. */
     ck_assert_uint_eq(after_seconds(20, 0, 10), 1);
+}
+
+#define HEALTH(state) STATE__HEALTH_STATE__HEALTH_##state
+
+static const struct {
+    const char *task;
+    uint64_t age_ms;
+    State__HealthState checks, target;
+    bool counts;
+} starting[] = {
+    {"is new", 1000, HEALTH(NONE), HEALTH(NONE), false},
+    {"is new and healthy", 1000, HEALTH(HEALTHY), HEALTH(NONE), false},
+    {"has run for long", 41000, HEALTH(NONE), HEALTH(NONE), true},
+    {"has passed no check yet", 900000, HEALTH(UNKNOWN), HEALTH(NONE), false},
+    {"is healthy", 41000, HEALTH(HEALTHY), HEALTH(HEALTHY), true},
+    {"is an initial target", 900000, HEALTH(HEALTHY), HEALTH(UNKNOWN), false},
+    {"is unhealthy in its grace period", 41000, HEALTH(NONE), HEALTH(UNHEALTHY), false},
+    {"is unhealthy after it", 900000, HEALTH(NONE), HEALTH(UNHEALTHY), true},
+};
+
+static void put_status(const State__TaskStatus *status)
+{
+    State__TaskStatus *before = status_of(1);
+    State__Task *task = task_of(1);
+
+    ck_assert_int_eq(table_put_task_status(w.txn, task, before, status), 0);
+    state__task_status__free_unpacked(before, NULL);
+    state__task__free_unpacked(task, NULL);
+}
+
+/* For a look only. */
+static void put_starting(size_t row)
+{
+    State__TaskTarget target = STATE__TASK_TARGET__INIT, *targets[] = {&target};
+    State__TargetHealth health = STATE__TARGET_HEALTH__INIT;
+    State__TaskStatus status = STATE__TASK_STATUS__INIT;
+
+    health.state = starting[row].target;
+    target.health = &health;
+    status.state = STATE__TASK_STATE__TASK_RUNNING;
+    status.started_ms = w.now_ms - starting[row].age_ms;
+    status.health = starting[row].checks;
+    status.targets = targets;
+    status.n_targets = starting[row].target != HEALTH(NONE);
+    put_status(&status);
+}
+
+TEST(tasks_that_warm_up_do_not_scale_their_service, .rows = ROWS(starting))
+{
+    State__Service *record = service_of(service);
+    State__TaskStatus *placed;
+    Command__ScaleService **commands;
+    size_t count = 0, policies;
+
+    record->spec->has_health_check_grace_period_seconds = true;
+    record->spec->health_check_grace_period_seconds = 300;
+    ck_assert_int_eq(table_put_service(w.txn, record), 0);
+    state__service__free_unpacked(record, NULL);
+    put_policy("busy", SCALING_MEMORY, 40, false);
+    place_tasks(service, 1, 1, 1, register_worker(1, "default", 4096, 4096, 1));
+    placed = status_of(1);
+    put_starting((size_t)_i);
+    ck_assert_int_eq(txn_commit(steal(w.txn)), 0);
+    for (int second = 0; second < 5 && count == 0; second++) {
+        now_ms += 1000;
+        tell("worker", now_ms, &(struct told){1, "service:web", 0, 100 * 1024, 0, 0});
+        ck_assert_int_eq(scale_look(memory, &rules, w.env,
+                                    &(struct scale_sources){usages, traffic, NULL}, now_ms,
+                                    w.now_ms, &commands, &count, &policies),
+                         0);
+        command__scale_service__free_unpacked(commands[0], NULL);
+        free(commands);
+    }
+    ck_assert_msg(count == starting[_i].counts, "a task that %s", starting[_i].task);
+    ck_assert_int_eq(env_write(w.env, &w.txn), 0);
+    put_status(placed);
+    state__task_status__free_unpacked(placed, NULL);
 }
 
 /* The same with so many requests a second to the service's target group. */

@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "proto/base/err.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
+#include "proto/task/target_health.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/autoscaling/followed_group.h"
 #include "server/api/autoscaling/names.h"
@@ -50,6 +52,7 @@ struct scaled {
     uint32_t cpu,
         memory; /* What each task reserves; 0: nothing. While tasks are replaced: the most. */
     bool deploys;
+    uint64_t grace_ms; /* The service's healthCheckGracePeriodSeconds. */
     struct usages_rate rate;
     uint32_t tasks;
     struct followed_group groups[LIMIT_SCALING_POLICIES]; /* For each policy, */
@@ -59,6 +62,7 @@ struct scaled {
 struct look {
     struct usages_walk walk;
     struct txn *txn;
+    uint64_t wall_ms, warm_up_ms;
     struct scaled *items;
     size_t count, room;
     struct textmap groups;
@@ -178,6 +182,8 @@ static int add_scaled(void *context, const State__Scaling *scaling)
     item = &look->items[look->count++];
     *item = (struct scaled){.scaling = (State__Scaling *)message_copy(&scaling->base),
                             .desired = service->desired_count};
+    if (service->spec)
+        item->grace_ms = (uint64_t)service->spec->health_check_grace_period_seconds * 1000;
     snprintf(item->group, sizeof item->group, "%s " GROUP_OF_SERVICES "%s", parts.cluster,
              parts.service);
     r = read_tasks(look->txn, service, item);
@@ -198,19 +204,38 @@ static bool any_follows_alarms(const struct look *look)
     return false;
 }
 
-static int read_tables(struct look *look, struct env *env)
+static int read_tables(struct look *look)
 {
-    scope(txn_abort) struct txn *txn = NULL;
-    int r = read_stale(env, &txn);
+    int r = table_scalings(look->txn, 0, add_scaled, look);
 
-    look->txn = txn;
-    if (r == 0)
-        r = table_scalings(txn, 0, add_scaled, look);
     return r < 0 || !any_follows_alarms(look) ? err_up(r)
-                                              : err_up(alarm_calls_read(txn, &look->calls));
+                                              : err_up(alarm_calls_read(look->txn, &look->calls));
 }
 
 /* ---- what they use */
+
+/* A task that starts uses much that says nothing of the service's load, and each task that was
+ * added for it would ask for more. One that has become unhealthy counts: it may be overloaded. */
+static bool warms_up(const struct look *look, const struct scaled *item,
+                     const Worker__TaskUsage *task)
+{
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    char id[2 * USAGES_ID_BYTES + 1];
+    State__HealthState targets;
+    uint64_t seq;
+
+    if (task->id.len != USAGES_ID_BYTES ||
+        table_task_seq(look->txn, hex_put(task->id.data, task->id.len, id), &seq) != 0 ||
+        table_task_status(look->txn, seq, &status) != 0)
+        return false;
+    targets = targets_health(status);
+    return status->state < STATE__TASK_STATE__TASK_RUNNING ||
+           look->wall_ms < status->started_ms + look->warm_up_ms ||
+           status->health == STATE__HEALTH_STATE__HEALTH_UNKNOWN ||
+           targets == STATE__HEALTH_STATE__HEALTH_UNKNOWN ||
+           (targets == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
+            look->wall_ms < status->started_ms + item->grace_ms);
+}
 
 static void add_usage(struct usages_walk *walk, const char *worker, const Worker__Group *group,
                       const Worker__TaskUsage *task, const Worker__ContainerUsage *container,
@@ -220,26 +245,36 @@ static void add_usage(struct usages_walk *walk, const char *worker, const Worker
     char name[GROUP_BYTES];
     struct scaled *item;
 
-    (void)worker, (void)task;
+    (void)worker;
     if (container || walk->is_new) /* What a new task uses is known the next time. */
         return;
     if ((size_t)snprintf(name, sizeof name, "%s %s", group->cluster, group->name) >= sizeof name)
         return;
     item = textmap_get(&look->groups, name);
-    if (!item)
+    if (!item || warms_up(look, item, task))
         return;
     usages_add(&item->rate, rate);
     item->tasks++;
 }
 
-static void measure(struct look *look, struct usages *usages, uint64_t now_ms)
+/* Read the tables and the workers' reports. */
+static int measure(struct look *look, struct env *env, struct usages *usages, uint64_t now_ms)
 {
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(env, &txn);
+
+    look->txn = txn;
+    if (r == 0)
+        r = read_tables(look);
+    if (r < 0)
+        return err_up(r);
     look->walk.now_ms = now_ms;
     look->walk.each = add_usage;
     for (size_t i = 0; i < look->count; i++)
         textmap_add(&look->groups, look->items[i].group, &look->items[i]);
     if (look->count > 0)
         usages_walk(usages, &look->walk);
+    return 0;
 }
 
 /* False: there are no measurements, or no reservation. */
@@ -530,16 +565,14 @@ int scale_look(struct scale_memory *memory, const struct track_rules *rules, str
                const struct scale_sources *sources, uint64_t now_ms, uint64_t wall_ms,
                Command__ScaleService ***out, size_t *out_count, size_t *out_policies)
 {
-    struct look look = {.room = 0};
-    int r = read_tables(&look, env);
+    struct look look = {.wall_ms = wall_ms, .warm_up_ms = rules->warm_up_ms};
+    int r = measure(&look, env, sources->usages, now_ms);
     const struct evaluation now = {memory,     rules,  sources->traffic, sources->metrics,
                                    look.calls, now_ms, wall_ms};
 
     *out = mem_new_array(Command__ScaleService *, look.count + 1);
     *out_count = *out_policies = 0;
     memory->looks++;
-    if (r == 0)
-        measure(&look, sources->usages, now_ms);
     for (size_t i = 0; i < look.count; i++) {
         Command__ScaleService *command = r == 0 ? decide(&now, &look.items[i]) : NULL;
 
