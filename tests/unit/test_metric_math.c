@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/codec/problem.h"
 #include "server/api/cloudwatch/query.h"
@@ -85,13 +86,20 @@ static const struct {
     const char *expression, *points;
 } good[] = {
     {"m1", "1 2 - 4"},
-    {"m1 + m2", "11 2 - -36"},
-    {"100 * m1 / m2", "10 - - -10"},
-    {"m2 - m1 * 2 ^ 2", "6 -8 - -56"},
+    {"m1 + m2", "11 2 30 -36"},
+    {"100 * m1 / m2", "10 - 0 -10"},
+    {"m2 - m1 * 2 ^ 2", "6 -8 30 -56"},
+    {"m2 / m1", "10 0 - -10"},
+    {"m1 * m2", "10 0 0 -160"},
+    {"m1 < m2", "1 0 1 0"},
+    {"m1 + e1", "3 6 - 12"},
+    {"[m1, e1] + m2", "11 2 30 -36 | 12 4 30 -32"},
+    {"IF(m2 > 0, m1)", "1 - 0 -"},
+    {"IF(m2 < 0, 7, m1)", "1 2 - 7"},
     {"-m1 ^ 2", "-1 -4 - -16"},
     {"(m1 + 1) * 2", "4 6 - 10"},
     {"e1 + 1", "3 5 - 9"},
-    {"m1 > 1 AND m2 >= 0", "0 1 - 0"},
+    {"m1 > 1 AND m2 >= 0", "0 1 0 0"},
     {"m1 == 1 || m1 == 4", "1 0 - 1"},
     {"FILL(m1, 0)", "1 2 0 4"},
     {"FILL(m1, REPEAT)", "1 2 2 4"},
@@ -99,7 +107,7 @@ static const struct {
     {"IF(m1 > 1, m2)", "- 0 - -40"},
     {"IF(m2 < 5, 0, m2)", "10 0 30 0"},
     {"SUM([m1, m2])", "11 2 30 -36"},
-    {"AVG(METRICS())", "5.5 1 30 -18"},
+    {"AVG(METRICS())", "5.5 1 15 -18"},
     {"SUM(METRICS(\"m2\"))", "10 0 30 -40"},
     {"MAX([m1, m2])", "10 2 30 4"},
     {"m1 - AVG(m2)", "1 2 - 4"},
@@ -185,6 +193,60 @@ TEST(deep_and_greedy_expressions_are_refused)
     free(why);
     for (size_t i = 0; i < QUERIES; i++)
         math_value_fini(&values[i]);
+}
+
+/* Replace each # by the id. Gives. */
+static char *with_id(const char *expression, const char *id)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    for (; *expression; expression++)
+        buffer_append(&text, *expression == '#' ? id : expression,
+                      *expression == '#' ? strlen(id) : 1);
+    return mem_string(buffer_text(&text));
+}
+
+/* e0 is `first`, and each further expression is `next` of the one before it. */
+static const struct {
+    const char *first, *next;
+    size_t count;
+    uint64_t days;
+    const char *why; /* NULL: it is worked out. */
+} chains[] = {
+    {"FILL(m1, 0)", "[#, #]", 15, 1, "too many points"},
+    {"m1", "[#, #]", 40, 0, "at most 500 series"},
+    {"FILL(m1, 0)", "[#, #]", 9, 30, "too many points"},
+    {"FILL(m1, 0)", "# + 1", 40, 30, "too many points"},
+    {"FILL(m1, 0)", "# + # - # + # - #", 5, 30, NULL},
+};
+
+TEST(what_expressions_hold_at_one_time_is_limited, .rows = ROWS(chains))
+{
+    enum { MOST = 41 };
+    Cloudwatch__MetricDataQuery chain[MOST], *items[MOST] = {&queries[0]};
+    struct metric_sets none[MOST] = {0};
+    struct math_value values[MOST] = {0};
+    size_t count = chains[_i].count;
+    scope(text_free) char *why = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        cloudwatch__metric_data_query__init(&chain[i]);
+        chain[i].id = mem_format("e%zu", i);
+        chain[i].expression =
+            i > 0 ? with_id(chains[_i].next, chain[i - 1].id) : mem_string(chains[_i].first);
+        chain[i].has_return_data = i + 1 < count;
+        items[i + 1] = &chain[i];
+    }
+    why = metric_queries_evaluate((struct metric_queries){items, count + 1}, none, 0,
+                                  chains[_i].days * 86400000, values);
+    ck_assert_msg(chains[_i].why ? why && strstr(why, chains[_i].why) : !why, "%s",
+                  why ? why : "worked out");
+    math_value_fini(&values[0]);
+    for (size_t i = 0; i < count; i++) {
+        math_value_fini(&values[i + 1]);
+        free(chain[i].id);
+        free(chain[i].expression);
+    }
 }
 
 TEST(periods_are_counted_from_the_start)

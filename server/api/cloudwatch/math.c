@@ -12,6 +12,7 @@
 enum {
     DEPTH_MOST = 100, /* Of all expressions that refer to each other. */
     NAME_CHARS = 255,
+    ARRAY_MOST = 500, /* Series: as many as a request has queries. */
 };
 
 void math_fail(struct math *math, const char *why)
@@ -195,6 +196,8 @@ static struct math_value read_array(struct math *math)
             memcpy(array.items + array.count, item.items, item.count * sizeof *item.items);
         array.count += item.count;
         free(item.items);
+        if (array.count > ARRAY_MOST)
+            math_fail(math, "it needs too many points: an array has at most 500 series");
     } while (!*math->why && take(math, ","));
     expect(math, "]");
     return array;

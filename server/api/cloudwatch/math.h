@@ -5,7 +5,8 @@
  * It has + - * / ^, comparisons, AND and OR, numbers, ids of other queries, arrays [m1, m2], and
  * the functions ABS, AVG, CEIL, DIFF, FILL, FIRST, FLOOR, IF, LAST, LOG, LOG10, MAX, METRICS,
  * METRIC_COUNT, MIN, PERIOD, RATE, RUNNING_SUM, SUM and TIME_SERIES. All others that CloudWatch has
- * are refused by name. Where a side has no point, or a divisor is 0, there is none.
+ * are refused by name. A missing point counts as 0 if the other side has one. Where a divisor is 0
+ * there is no point.
  */
 #pragma once
 

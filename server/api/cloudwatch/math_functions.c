@@ -5,8 +5,6 @@
 #include "proto/base/mem.h"
 #include "server/api/cloudwatch/math_internal.h"
 
-#define TOO_MUCH "it needs too many points: ask for a shorter time or longer periods"
-
 typedef struct math_value function(struct math *math, struct math_value *arguments, size_t count);
 
 /* ---- number by number */
@@ -19,7 +17,7 @@ static struct math_value mapped(struct math *math, const struct math_value *valu
     if (math_value_copy(value, math->scope->budget, &copy))
         math_map(&copy, map);
     else
-        math_fail(math, TOO_MUCH);
+        math_fail(math, MATH_TOO_MUCH);
     return copy;
 }
 
@@ -85,7 +83,7 @@ static struct math_value stepped(struct math *math, const struct math_value *val
 
         if (!math_series_begin(&result.items[i], &value->items[i], points->count,
                                math->scope->budget)) {
-            math_fail(math, TOO_MUCH);
+            math_fail(math, MATH_TOO_MUCH);
             break;
         }
         for (size_t n = 1; n < points->count; n++)
@@ -187,7 +185,7 @@ static struct math_value call_fill(struct math *math, struct math_value *argumen
     for (size_t i = 0; i < result.count; i++)
         if (!fill_series(math->scope, &arguments[0].items[i], fill, arguments[1].number,
                          &result.items[i])) {
-            math_fail(math, TOO_MUCH);
+            math_fail(math, MATH_TOO_MUCH);
             break;
         }
     return result;
@@ -195,15 +193,15 @@ static struct math_value call_fill(struct math *math, struct math_value *argumen
 
 /* ---- IF */
 
-/* What a side has at this time; NaN: nothing. NULL: there is no such side. */
-static double at_time(const struct math_value *value, uint64_t at_ms, size_t *at)
+/* What a side has at this time, or else `missing`. NULL: there is no such side. */
+static double at_time(const struct math_value *value, uint64_t at_ms, double missing, size_t *at)
 {
     const struct metric_point *point;
 
     if (!value || value->kind == MATH_NUMBER)
-        return value ? value->number : (double)NAN;
+        return value ? value->number : missing;
     point = math_point(&value->items[0], at_ms, at);
-    return point ? point->value : (double)NAN;
+    return point ? point->value : missing;
 }
 
 static struct math_value choose_points(struct math *math, const struct math_value *condition,
@@ -214,15 +212,16 @@ static struct math_value choose_points(struct math *math, const struct math_valu
     size_t at_yes = 0, at_no = 0;
 
     if (!math_series_begin(&result.items[0], from, from->points.count, math->scope->budget)) {
-        math_fail(math, TOO_MUCH);
+        math_fail(math, MATH_TOO_MUCH);
         return result;
     }
     for (size_t i = 0; i < from->points.count; i++) {
         const struct metric_point *point = &from->points.items[i];
-        bool is_met = point->value != 0;
 
+        /* As in CloudWatch, only the first side counts as 0 where it has no point. */
         math_series_add(&result.items[0], point->at_ms,
-                        at_time(is_met ? yes : no, point->at_ms, is_met ? &at_yes : &at_no));
+                        point->value != 0 ? at_time(yes, point->at_ms, 0, &at_yes)
+                                          : at_time(no, point->at_ms, (double)NAN, &at_no));
     }
     return result;
 }
@@ -256,7 +255,7 @@ static struct math_value one_of(struct math *math, const struct math_value *arra
     if (!math_value_copy(
             &(struct math_value){.kind = MATH_SERIES, .items = &array->items[index], .count = 1},
             math->scope->budget, &result))
-        math_fail(math, TOO_MUCH);
+        math_fail(math, MATH_TOO_MUCH);
     return result;
 }
 
@@ -302,7 +301,7 @@ static struct math_value call_time_series(struct math *math, struct math_value *
         math_fail(math, "TIME_SERIES takes a number");
     else if (!fill_series(math->scope, &none, MATH_NUMBER_FILLS, arguments->number,
                           &result.items[0]))
-        math_fail(math, TOO_MUCH);
+        math_fail(math, MATH_TOO_MUCH);
     return result;
 }
 

@@ -6,11 +6,13 @@
 
 #include "proto/base/mem.h"
 
-#define TOO_MUCH "it needs too many points: ask for a shorter time or longer periods"
+enum { SERIES_POINTS = 8 }; /* A series without points takes as much memory as these. */
 
 void math_value_fini(struct math_value *value)
 {
     for (size_t i = 0; i < value->count; i++) {
+        if (value->items[i].budget)
+            value->items[i].budget->room += value->items[i].room;
         free(value->items[i].label);
         metric_points_fini(&value->items[i].points);
     }
@@ -27,9 +29,15 @@ struct math_value math_value_new(enum math_kind kind, size_t count)
 bool math_series_begin(struct math_series *series, const struct math_series *like, size_t count,
                        struct math_budget *budget)
 {
-    if (budget->points < count)
+    size_t label_len = like->label ? strlen(like->label) : 0;
+    uint64_t cost = count + SERIES_POINTS + label_len / sizeof(struct metric_point);
+
+    if (budget->points < cost || budget->room < cost)
         return false;
-    budget->points -= count;
+    budget->points -= cost;
+    budget->room -= cost;
+    series->budget = budget;
+    series->room = cost;
     free(series->label);
     series->label = mem_string(like->label);
     series->period_s = like->period_s;
@@ -87,26 +95,48 @@ static const struct math_series *series_of(const struct math_value *value, size_
     return value->kind == MATH_NUMBER ? NULL : &value->items[value->kind == MATH_ARRAY ? index : 0];
 }
 
-/* Where both have a point; a number is everywhere. */
+/* One side of an operator, on the way through the times. */
+struct operand {
+    const struct metric_point *next, *end;
+    double otherwise; /* Where it has no point: 0, or the number that it is. */
+};
+
+static struct operand operand_of(const struct math_value *value, size_t index)
+{
+    const struct math_series *series = series_of(value, index);
+
+    if (!series || series->points.count == 0)
+        return (struct operand){.otherwise = series ? 0 : value->number};
+    return (struct operand){series->points.items, series->points.items + series->points.count, 0};
+}
+
+static uint64_t next_ms(const struct operand *operand)
+{
+    return operand->next != operand->end ? operand->next->at_ms : UINT64_MAX;
+}
+
+static double take_at(struct operand *operand, uint64_t at_ms)
+{
+    if (operand->next == operand->end || operand->next->at_ms != at_ms)
+        return operand->otherwise;
+    return operand->next++->value;
+}
+
 static bool join_series(const struct math_value *a, const struct math_value *b, size_t index,
                         math_operator *join, struct math_budget *budget, struct math_series *out)
 {
     const struct math_series *of_a = series_of(a, index), *of_b = series_of(b, index);
-    const struct math_series *lead = of_a ? of_a : of_b;
-    size_t at = 0;
+    struct operand left = operand_of(a, index), right = operand_of(b, index);
+    size_t most = (of_a ? of_a->points.count : 0) + (of_b ? of_b->points.count : 0);
 
-    if (!math_series_begin(out, lead, lead->points.count, budget))
+    if (!math_series_begin(out, of_a ? of_a : of_b, most, budget))
         return false;
     if (of_b && of_b->period_s > out->period_s)
         out->period_s = of_b->period_s;
-    for (size_t i = 0; i < lead->points.count; i++) {
-        const struct metric_point *point = &lead->points.items[i];
-        const struct metric_point *other =
-            of_a && of_b ? math_point(of_b, point->at_ms, &at) : point;
+    while (left.next != left.end || right.next != right.end) {
+        uint64_t at_ms = next_ms(&left) < next_ms(&right) ? next_ms(&left) : next_ms(&right);
 
-        if (other)
-            math_series_add(out, point->at_ms,
-                            join(of_a ? point->value : a->number, of_b ? other->value : b->number));
+        math_series_add(out, at_ms, join(take_at(&left, at_ms), take_at(&right, at_ms)));
     }
     return true;
 }
@@ -127,7 +157,7 @@ const char *math_join(const struct math_value *a, const struct math_value *b, ma
     for (size_t i = 0; i < joined.count; i++)
         if (!join_series(a, b, i, join, budget, &joined.items[i])) {
             math_value_fini(&joined);
-            return TOO_MUCH;
+            return MATH_TOO_MUCH;
         }
     *out = joined;
     return NULL;
@@ -200,7 +230,7 @@ static bool reduce_array(const struct math_value *value, math_operator *join, bo
 
         for (same = 1; i + same < total && items[i + same].at_ms == point.at_ms; same++)
             point.value = join(point.value, items[i + same].value);
-        point.value /= is_mean ? (double)same : 1;
+        point.value /= is_mean ? (double)value->count : 1;
         items[count++] = point;
     }
     out->points.count = count;
@@ -222,7 +252,7 @@ const char *math_reduce(const struct math_value *value, math_operator *join, boo
     reduced = math_value_new(MATH_SERIES, 1);
     if (!reduce_array(value, join, is_mean, budget, &reduced.items[0])) {
         math_value_fini(&reduced);
-        return TOO_MUCH;
+        return MATH_TOO_MUCH;
     }
     *out = reduced;
     return NULL;

@@ -9,12 +9,23 @@
 
 #include "server/api/cloudwatch/points.h"
 
+#define MATH_TOO_MUCH "it needs too many points: ask for a shorter time or longer periods"
+
 enum math_kind { MATH_NUMBER, MATH_SERIES, MATH_ARRAY };
+
+/* What all expressions of a request may cost together. */
+struct math_budget {
+    uint64_t points; /* That may still be made: this bounds the time. */
+    uint64_t room;   /* How many more may exist at once: this bounds the memory. */
+    unsigned depth;  /* How deeply values are nested now. */
+};
 
 struct math_series {
     char *label;
     uint32_t period_s;
     struct metric_points points;
+    struct math_budget *budget; /* Gets `room` back when the series is freed. May be NULL. */
+    uint64_t room;
 };
 
 struct math_value {
@@ -22,12 +33,6 @@ struct math_value {
     double number;             /* NaN: there is none, as of 1/0. */
     struct math_series *items; /* One of MATH_SERIES. */
     size_t count;
-};
-
-/* What all expressions of a request may cost together. */
-struct math_budget {
-    uint64_t points; /* That may still be made. */
-    unsigned depth;  /* How deeply values are nested now. */
 };
 
 void math_value_fini(struct math_value *value);
@@ -49,8 +54,9 @@ bool math_value_copy(const struct math_value *from, struct math_budget *budget,
 
 typedef double math_operator(double a, double b);
 
-/* Join two values, number by number: series where both have a point, and an array's series one by
- * one. An array is not joined to another. Gives *out; a text says what is wrong, NULL: nothing. */
+/* Join two values, number by number: series where either has a point, with 0 for a missing one, and
+ * an array's series one by one. An array is not joined to another. Gives *out; a text says what is
+ * wrong, NULL: nothing. */
 const char *math_join(const struct math_value *a, const struct math_value *b, math_operator *join,
                       struct math_budget *budget, struct math_value *out);
 
@@ -58,7 +64,7 @@ const char *math_join(const struct math_value *a, const struct math_value *b, ma
 void math_map(struct math_value *value, double (*map)(double number));
 
 /* One number of all of a series, or one series of all of an array. `join` as of math_join();
- * is_mean: divide by how many there were. */
+ * is_mean: divide by how many points, or series, there are. */
 const char *math_reduce(const struct math_value *value, math_operator *join, bool is_mean,
                         struct math_budget *budget, struct math_value *out);
 

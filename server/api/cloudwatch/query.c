@@ -11,7 +11,9 @@
 #include "server/api/cloudwatch/statistic.h"
 
 enum {
-    POINTS_MOST = 20 << 20, /* That one request may make: some seconds of work. */
+    POINTS_MOST = 10000000,   /* That the expressions of one request may make, */
+    POINTS_AT_ONCE = 1000000, /* and have at one time: 24 MB. */
+    QUERIES_MOST = 500,       /* As in AWS. */
     MINUTE_S = 60,
     DAY_S = 24 * 60 * 60,
 };
@@ -107,12 +109,15 @@ static void evaluate(struct evaluation *all, size_t index)
                                      .to_ms = all->to_ms,
                                      .period_s = period_of(query),
                                      .budget = &all->budget};
+    scope(text_free) char *why = NULL;
 
     all->states[index] = IS_BEGUN;
     if (query->metric_stat)
         all->values[index] = value_of_metric(query, all->sets ? &all->sets[index] : NULL);
     else if (!all->why)
-        all->why = math_evaluate(query->expression, &scope, &all->values[index]);
+        why = math_evaluate(query->expression, &scope, &all->values[index]);
+    if (!all->why) /* Otherwise an expression that this one refers to has the cause. */
+        all->why = steal(why);
     all->states[index] = IS_DONE;
 }
 
@@ -131,7 +136,10 @@ static const char *find_value(void *context, const char *id, struct math_value *
         evaluate(all, i);
     if (all->why)
         return "is malformed";
-    return math_value_copy(&all->values[i], &all->budget, out) ? NULL : "has too many points";
+    if (math_value_copy(&all->values[i], &all->budget, out))
+        return NULL;
+    all->why = mem_string(MATH_TOO_MUCH);
+    return "is too large";
 }
 
 static const char *find_metrics(void *context, const char *part, struct math_value *out)
@@ -168,11 +176,14 @@ char *metric_queries_evaluate(struct metric_queries queries, const struct metric
                              .to_ms = to_ms,
                              .values = out,
                              .states = mem_new_array(enum state, queries.count + 1),
-                             .budget = {.points = POINTS_MOST}};
+                             .budget = {.points = POINTS_MOST, .room = POINTS_AT_ONCE}};
 
     for (size_t i = 0; i < queries.count && !all.why; i++)
         if (all.states[i] == IS_NEW && metric_query_is_returned(queries.items[i]))
             evaluate(&all, i);
+    for (size_t i = 0; i < queries.count; i++)
+        for (size_t n = 0; n < out[i].count; n++)
+            out[i].items[n].budget = NULL; /* They outlive it. */
     free(all.states);
     return all.why;
 }
@@ -278,6 +289,9 @@ void check_metric_queries(struct check *check, const char *member, struct metric
 {
     char of[64];
 
+    if (queries.count > QUERIES_MOST)
+        check_parameter(check, "The parameter %s must not have more than %d members.", member,
+                        QUERIES_MOST);
     for (size_t i = 0; i < queries.count && !check->problem; i++) {
         snprintf(of, sizeof of, "%s.member.%zu.", member, i + 1);
         check_query(check, of, queries.items[i]);

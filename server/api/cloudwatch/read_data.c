@@ -94,6 +94,24 @@ int render_get_metric_statistics(struct render *render)
 
 /* ---- GetMetricData */
 
+/* As in CloudWatch, the statistic is added if the request has another of that metric. Gives. */
+static char *label_of(const Cloudwatch__GetMetricDataRequest *request,
+                      const Cloudwatch__MetricDataQuery *query)
+{
+    const Cloudwatch__MetricStat *own = query->metric_stat;
+
+    if (query->label || !own)
+        return mem_string(query->label ? query->label : query->id);
+    for (size_t i = 0; i < request->n_metric_data_queries; i++) {
+        const Cloudwatch__MetricStat *other = request->metric_data_queries[i]->metric_stat;
+
+        if (other && strcmp(other->stat, own->stat) != 0 &&
+            strcmp(other->metric->metric_name, own->metric->metric_name) == 0)
+            return mem_format("%s %s", own->metric->metric_name, own->stat);
+    }
+    return mem_string(own->metric->metric_name);
+}
+
 static void add_result(const Cloudwatch__GetMetricDataRequest *request, size_t query,
                        const struct math_series *series, bool is_last,
                        Cloudwatch__GetMetricDataResponse *out)
@@ -105,9 +123,7 @@ static void add_result(const Cloudwatch__GetMetricDataRequest *request, size_t q
 
     cloudwatch__metric_data_result__init(result);
     result->id = mem_string(asked->id);
-    result->label = mem_string(asked->label        ? asked->label
-                               : asked->expression ? asked->id
-                                                   : series->label);
+    result->label = label_of(request, asked);
     result->status_code = mem_string(is_last ? "Complete" : "PartialData");
     result->timestamps = mem_new_array(int64_t, count + 1);
     result->values = mem_new_array(double, count + 1);

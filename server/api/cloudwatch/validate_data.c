@@ -8,7 +8,6 @@
 #include "server/api/cloudwatch/statistic.h"
 
 enum { /* As in AWS. */
-       QUERIES_MOST = 500,
        POINTS_MOST = 100800,
        DATAPOINTS_MOST = 1440, /* Of GetMetricStatistics. */
        STATISTICS_MOST = 5,
@@ -96,10 +95,6 @@ void validate_get_metric_data(struct check *check, const void *request)
 
     if (asked->n_metric_data_queries == 0)
         check_missing(check, "", "MetricDataQueries");
-    if (asked->n_metric_data_queries > QUERIES_MOST)
-        check_parameter(check,
-                        "The parameter MetricDataQueries must not have more than %d members.",
-                        QUERIES_MOST);
     check_times(check, asked->has_start_time, asked->start_time, asked->has_end_time,
                 asked->end_time);
     if (asked->scan_by && strcmp(asked->scan_by, "TimestampDescending") != 0 &&

@@ -1,5 +1,7 @@
 #include "server/manager/controllers/alarm_points.h"
 
+#include <errno.h>
+
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -22,6 +24,8 @@ static int read_into(struct metrics *metrics, const Cloudwatch__PutMetricAlarmRe
     reading.queries = question.queries;
     reading.query_count = question.count;
     r = metrics_read(metrics, &reading, &points);
+    if (r == -EINVAL) /* It needs too many points, so it has none. Other alarms go on. */
+        return 0;
     for (size_t i = 0; i < points.count && r == 0; i++) {
         uint64_t place = points.items[i].at_ms < from_ms
                              ? plan->range
