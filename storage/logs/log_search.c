@@ -79,6 +79,7 @@ static void search_lines(const struct log_search *search, const struct log_batch
     free(wanted);
 }
 
+/* The filter has whole words. Those at the ends of a piece may be parts of longer ones. */
 static bool filter_admits(const struct log_search *search, struct bytes filter)
 {
     for (size_t i = 0; i < search->word_count; i++) {
@@ -86,7 +87,7 @@ static bool filter_admits(const struct log_search *search, struct bytes filter)
         size_t at = 0;
 
         while (word_next(text, &at, &word))
-            if (!word_filter_admits(filter, word))
+            if (word.base != text.base && at < text.len && !word_filter_admits(filter, word))
                 return false;
     }
     return !search->stream || word_filter_admits_name(filter, search->stream);

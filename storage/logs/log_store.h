@@ -54,7 +54,7 @@ struct log_search {
     uint64_t group;
     uint64_t from_ms, until_ms; /* Both included. */
     const char *stream;         /* The only one; NULL: those that wants_stream() wants. */
-    const char *const *words;   /* That each line has, so that chunks without are passed over. */
+    const char *const *words;   /* Texts that each wanted line contains: they speed a search up. */
     size_t word_count;
     bool (*wants_stream)(void *context, const char *name);                        /* NULL: all. */
     bool (*wants)(void *context, const struct log_line *line, struct bytes text); /* NULL: all. */

@@ -66,23 +66,6 @@ const uint8_t *piece_find(struct bytes text, struct bytes piece)
     return at < text.len ? memmem(base + at, text.len - at, sought, piece.len) : NULL;
 }
 
-bool word_is_in(struct bytes text, struct bytes piece)
-{
-    const uint8_t *base = text.base, *from = base, *end = base + text.len;
-    const uint8_t *sought = piece.base;
-
-    while (piece.len > 0 &&
-           (from = piece_find((struct bytes){from, (size_t)(end - from)}, piece))) {
-        const uint8_t *behind = from + piece.len;
-
-        if (!(from > base && is_in_word(from[-1]) && is_in_word(sought[0])) &&
-            !(behind < end && is_in_word(*behind) && is_in_word(sought[piece.len - 1])))
-            return true;
-        from++;
-    }
-    return piece.len == 0;
-}
-
 static uint64_t hash_of(struct bytes word, uint64_t seed)
 {
     const uint8_t *at = word.base;

@@ -18,9 +18,6 @@ bool word_next(struct bytes text, size_t *at, struct bytes *out);
  * times as fast for short pieces. */
 const uint8_t *piece_find(struct bytes text, struct bytes piece);
 
-/* Does the text have `piece`, not as a part of a longer word? */
-bool word_is_in(struct bytes text, struct bytes piece);
-
 /* A filter for so much text and so many names: zeroes, to which texts and whole names are added. */
 size_t word_filter_len(size_t text_len, size_t name_count);
 void word_filter_add(uint8_t *filter, size_t len, struct bytes text);

@@ -130,7 +130,7 @@ static void append_many(unsigned from, unsigned until)
 
 TEST(large_chunks_have_what_small_ones_had)
 {
-    static const char *const words[] = {"rare"};
+    static const char *const pieces[] = {"rare", "ar", "42 ra", "n142 rar"};
     struct log_search search = all;
     struct log_page page = {.most_lines = 5000, .most_bytes = 1 << 20};
 
@@ -142,11 +142,13 @@ TEST(large_chunks_have_what_small_ones_had)
     for (size_t i = 0; i < page.count; i++)
         ck_assert_uint_eq(page.items[i].line.time_ms, 1000 + i);
     log_page_fini(&page);
-    search.words = words; /* Chunks without it are passed over: others have it for all they know. */
     search.word_count = 1;
     search.from_ms = 1142;
     search.until_ms = 1142;
-    ck_assert_found(&search, 10, false, "n142 rare ");
+    for (size_t i = 0; i < ROWS(pieces); i++) { /* No chunk that has a piece is passed over. */
+        search.words = &pieces[i];
+        ck_assert_found(&search, 10, false, "n142 rare ");
+    }
 }
 
 TEST(streams_are_known_and_deleted_ones_lose_their_lines)
@@ -457,25 +459,6 @@ TEST(a_piece_is_found_where_memmem_finds_it, .in = "words")
                          memmem(text, len, piece, piece_len));
         free(text);
     }
-}
-
-static const struct {
-    const char *text, *piece;
-    bool is_in;
-} pieces[] = {
-    {"[ERROR 400] bad", "ERROR", true},  {"ERRORS", "ERROR", false},
-    {"MY_ERROR", "ERROR", false},        {"an ERROR 400", "ERROR 40", false},
-    {"an ERRORS ERROR", "ERROR", true},  {"an error", "ERROR", false},
-    {"a=\"b\" c", "\"b\"", true},        {"", "a", false},
-    {"gr\xc3\xbc\xc3\x9f", "gr", false},
-};
-
-TEST(a_word_is_no_part_of_a_longer_one, .in = "words", .rows = ROWS(pieces))
-{
-    const struct bytes text = {pieces[_i].text, strlen(pieces[_i].text)};
-
-    ck_assert_int_eq(word_is_in(text, (struct bytes){pieces[_i].piece, strlen(pieces[_i].piece)}),
-                     pieces[_i].is_in);
 }
 
 static bool always(void *context)

@@ -129,7 +129,7 @@ static size_t count_in(const struct terms *terms, struct bytes line)
     size_t count = 0;
 
     for (size_t i = 0; i < terms->count; i++)
-        count += word_is_in(line, (struct bytes){terms->items[i], strlen(terms->items[i])});
+        count += piece_find(line, (struct bytes){terms->items[i], strlen(terms->items[i])}) != NULL;
     return count;
 }
 

@@ -8,8 +8,8 @@
  *   [ip, ..., status = 5*, bytes]   the line has these fields (pattern_fields.h)
  *   %timed? ?out%               this regular expression is found in it
  *
- * Case counts, and a word is not found within a longer one. pattern_condition.h has the comparisons
- * of JSON's members and of fields.
+ * Case counts, and a term is also found within a word. pattern_condition.h has the comparisons of
+ * JSON's members and of fields.
  */
 #pragma once
 

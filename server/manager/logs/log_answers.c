@@ -296,6 +296,18 @@ static const struct {
     {&logs__describe_log_streams_request__descriptor, describe_streams},
 };
 
+/* Whether to wait for what the leader has applied. A follower that is behind may know a group that
+ * was deleted since, in the place of the new one of that name. Without a leader logs are served all
+ * the same; and events follow the creation of their stream, for which the managers have caught up.
+ */
+static bool should_catch_up(const struct log_keeper *keeper, const ProtobufCMessage *request)
+{
+    struct core_status status;
+
+    core_status(keeper->core, &status);
+    return status.leader != 0 && request->descriptor != &logs__put_log_events_request__descriptor;
+}
+
 /* The group that a request names. A follower may get the request before it has applied the group's
  * creation. -ENOENT: this manager does not know the group. */
 static int find_group(const struct log_keeper *keeper, const ProtobufCMessage *request,
@@ -304,13 +316,17 @@ static int find_group(const struct log_keeper *keeper, const ProtobufCMessage *r
     const char *asked = access_text_in(request, "log_group_name");
     scope(text_free) char *name =
         log_group_of(asked ? asked : access_text_in(request, "log_group_identifier"));
+    const struct core_door door = CORE_DOOR(keeper->core);
+    bool catches_up = should_catch_up(keeper, request);
     scope(txn_abort) struct txn *txn = NULL;
-    int r = read_stale(keeper->env, &txn);
+    int r = 0;
 
+    if (!catches_up || read_linearizable(&door, keeper->env, &txn) != 0)
+        r = read_stale(keeper->env, &txn);
     if (r == 0)
         r = table_log_group(txn, name, out);
     txn_abort(steal(txn));
-    if (r == TABLE_ABSENT && read_linearizable(&CORE_DOOR(keeper->core), keeper->env, &txn) == 0)
+    if (r == TABLE_ABSENT && !catches_up && read_linearizable(&door, keeper->env, &txn) == 0)
         r = table_log_group(txn, name, out);
     return r == TABLE_ABSENT ? -ENOENT : err_up(r);
 }
