@@ -8,12 +8,16 @@
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 
-/* References may lead in circles, or make much of little. */
-enum { DEPTH_MAX = 32, NODES_MAX = 100000 };
+/* libyaml's work is the square of the depth, and of the number of anchors. Aliases may lead in
+ * circles, or make much of little. */
+enum { DEPTH_MAX = 32, ANCHORS_MAX = 256, NODES_MAX = 100000, TEXT_BYTES_MAX = 4 << 20 };
+
+#define TOO_DEEP "it is nested more than 32 levels deep"
 
 struct reading {
     yaml_document_t *document;
-    size_t nodes;
+    size_t nodes, text_bytes;
+    const char *problem;
 };
 
 static json_t *read_word(const char *text)
@@ -48,9 +52,11 @@ static json_t *read_members(struct reading *reading, const yaml_node_t *node, in
          pair < node->data.mapping.pairs.top; pair++) {
         const yaml_node_t *key = yaml_document_get_node(reading->document, pair->key);
 
-        if (key && key->type == YAML_SCALAR_NODE)
-            json_object_set_new(object, (const char *)key->data.scalar.value,
-                                read_node(reading, pair->value, depth));
+        if (!key || key->type != YAML_SCALAR_NODE || reading->problem)
+            continue;
+        reading->text_bytes += key->data.scalar.length;
+        json_object_set_new(object, (const char *)key->data.scalar.value,
+                            read_node(reading, pair->value, depth));
     }
     return object;
 }
@@ -59,7 +65,13 @@ static json_t *read_node(struct reading *reading, int index, int depth)
 {
     const yaml_node_t *node = yaml_document_get_node(reading->document, index);
 
-    if (!node || depth == DEPTH_MAX || ++reading->nodes > NODES_MAX)
+    if (node && node->type == YAML_SCALAR_NODE)
+        reading->text_bytes += node->data.scalar.length;
+    if (depth > DEPTH_MAX)
+        reading->problem = TOO_DEEP;
+    if (++reading->nodes > NODES_MAX || reading->text_bytes > TEXT_BYTES_MAX)
+        reading->problem = "it comes to more than 100,000 values or 4 MiB";
+    if (!node || reading->problem)
         return json_null();
     switch (node->type) {
     case YAML_SEQUENCE_NODE:
@@ -75,30 +87,72 @@ static json_t *read_node(struct reading *reading, int index, int depth)
     }
 }
 
-static json_t *read_document(yaml_document_t *document)
+static json_t *read_document(yaml_document_t *document, const char **out_problem)
 {
     struct reading reading = {.document = document};
+    json_t *json = yaml_document_get_root_node(document) ? read_node(&reading, 1, 0) : NULL;
 
-    return yaml_document_get_root_node(document) ? read_node(&reading, 1, 0) : NULL;
+    *out_problem = json ? reading.problem : "it is empty";
+    if (!*out_problem)
+        return json;
+    json_decref(json);
+    return NULL;
+}
+
+static void parser_init(yaml_parser_t *parser, struct bytes text)
+{
+    int is_ready = yaml_parser_initialize(parser);
+
+    must(is_ready); /* Else memory has run out. */
+    yaml_parser_set_input_string(parser, text.base, text.len);
+}
+
+static bool has_anchor(const yaml_event_t *event)
+{
+    return (event->type == YAML_SCALAR_EVENT && event->data.scalar.anchor) ||
+           (event->type == YAML_SEQUENCE_START_EVENT && event->data.sequence_start.anchor) ||
+           (event->type == YAML_MAPPING_START_EVENT && event->data.mapping_start.anchor);
+}
+
+/* Why the first document would be too costly to load, or NULL. Errors are left to the loading. */
+static const char *find_excess(struct bytes text)
+{
+    yaml_event_type_t type = YAML_STREAM_START_EVENT;
+    int depth = 0, anchors = 0;
+    yaml_parser_t parser;
+    yaml_event_t event;
+
+    parser_init(&parser, text);
+    while (type != YAML_DOCUMENT_END_EVENT && type != YAML_STREAM_END_EVENT && depth <= DEPTH_MAX &&
+           yaml_parser_parse(&parser, &event)) {
+        type = event.type;
+        depth += type == YAML_SEQUENCE_START_EVENT || type == YAML_MAPPING_START_EVENT;
+        depth -= type == YAML_SEQUENCE_END_EVENT || type == YAML_MAPPING_END_EVENT;
+        anchors += has_anchor(&event);
+        yaml_event_delete(&event);
+    }
+    yaml_parser_delete(&parser);
+    if (anchors > ANCHORS_MAX)
+        return "it has more than 256 anchors";
+    return depth > DEPTH_MAX ? TOO_DEEP : NULL;
 }
 
 json_t *yaml_read(struct bytes text, char **out_problem)
 {
+    const char *problem = find_excess(text);
     yaml_document_t document;
     yaml_parser_t parser;
     json_t *json = NULL;
-    int is_ready = yaml_parser_initialize(&parser);
 
-    must(is_ready); /* Else memory has run out. */
-    yaml_parser_set_input_string(&parser, text.base, text.len);
-    if (yaml_parser_load(&parser, &document)) {
-        json = read_document(&document);
+    parser_init(&parser, text);
+    if (!problem && yaml_parser_load(&parser, &document)) {
+        json = read_document(&document, &problem);
         yaml_document_delete(&document);
     }
     if (!json && out_problem)
         *out_problem = parser.problem ? mem_format("%s in line %zu", parser.problem,
                                                    parser.problem_mark.line + 1)
-                                      : mem_string("it is empty");
+                                      : mem_string(problem ? problem : "it is no YAML");
     yaml_parser_delete(&parser);
     return json;
 }

@@ -117,3 +117,32 @@ TEST(what_is_wrong_is_said, .rows = ROWS(bad))
     ck_assert_msg(strstr(problem, bad[_i].piece), "%s: %s", bad[_i].text, problem);
     free(problem);
 }
+
+/* The head, then each of the two parts so many times, then the tail. */
+static const struct {
+    const char *head, *first, *second, *tail;
+    int times;
+    const char *piece;
+} costly[] = {
+    {"Resources: ", "[", "]", "", 30000, "32 levels"},
+    {"Resources: ", "{a: ", "}", "", 10000, "32 levels"},
+    {"Resources:\n", "- ", "", "a", 30000, "32 levels"},
+    {"Resources: &a [*a", "", "", "]", 0, "32 levels"},
+    {"Resources: [", "&a b,", "", "]", 10000, "256 anchors"},
+    {"Resources: [&a ", "xxxx", ",*a", "]", 8000, "4 MiB"},
+    {"Resources: [&a [", "x,", "],*a,[", "]]", 1000, "100,000 values"},
+};
+
+TEST(what_would_cost_much_is_refused, .rows = ROWS(costly))
+{
+    scope(buffer_fini) struct buffer text = {0};
+    char *problem = NULL;
+
+    buffer_append_text(&text, costly[_i].head);
+    for (int i = 0; i < 2 * costly[_i].times; i++)
+        buffer_append_text(&text, i < costly[_i].times ? costly[_i].first : costly[_i].second);
+    buffer_append_text(&text, costly[_i].tail);
+    ck_assert_ptr_null(app_spec_read((struct bytes){text.base, text.len}, &problem));
+    ck_assert_msg(strstr(problem, costly[_i].piece), "%s", problem);
+    free(problem);
+}
