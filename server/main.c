@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/base/heap.h"
+#include "server/base/output.h"
 #include "server/base/settings.h"
 #include "server/cli/cmd.h"
 #include "server/cli/verb.h"
@@ -83,6 +84,15 @@ static void take_config(int *argc, char ***argv)
     *argv += last;
 }
 
+/* Nodes and their helpers only write logs, which are escaped by themselves (server/base/log.h). */
+static bool prints_for_people(const char *name)
+{
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        if (strcmp(verbs[i].name, name) == 0)
+            return verbs[i].what && verbs[i].main != manager_main && verbs[i].main != worker_main;
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static const char what[] = "Amazon ECS for your own machines: replicated managers, workers in "
@@ -91,6 +101,8 @@ int main(int argc, char **argv)
     heap_stops_when_empty();
     argp_err_exit_status = EXIT_USAGE;
     take_config(&argc, &argv);
+    if (argc < 2 || prints_for_people(argv[1]))
+        output_guard();
     if (argc == 2 && (strcmp(argv[1], "--version") == 0 || strcmp(argv[1], "-V") == 0))
         return version_main(1, argv);
     return verb_run("cais", what, verbs, sizeof verbs / sizeof *verbs, argc, argv);

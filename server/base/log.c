@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "proto/base/safe_text.h"
+
 enum {
     LINE_MAX_BYTES = 4096,
     QUOTA_SAID = 10, /* Events admitted within: */
@@ -71,24 +73,29 @@ static bool ends_value(const char *quote)
     return quote[1] == ' ' && key[strspn(key, "abcdefghijklmnopqrstuvwxyz_")] == '=' && *key != '=';
 }
 
-/* Escape quotes within values, so that each value ends at its own quote. */
-static size_t mark_quotes(const char *body, char *out, size_t size)
+/* Escape what is unsafe, so that an event is one line of text; and quotes within values, so that
+ * each value ends at its own quote. */
+static size_t escape_event(const char *body, char *out, size_t size)
 {
     bool is_inside = false, is_marked = false; /* is_marked: by a backslash. */
-    size_t len = 0;
+    char escape[SAFE_TEXT_ESCAPE_BYTES];
+    char *to = out;
 
-    for (const char *at = body; *at && len < size - 2; at++) {
+    for (const char *at = body; *at && to + sizeof escape < out + size;) {
+        size_t len = safe_text_next(at, escape);
+
         if (*at == '"' && !is_inside) {
             is_inside = at > body && at[-1] == '=';
         } else if (*at == '"' && !is_marked) {
             is_inside = !ends_value(at);
             if (is_inside)
-                out[len++] = '\\';
+                *to++ = '\\';
         }
         is_marked = *at == '\\' && !is_marked;
-        out[len++] = *at;
+        to = *escape ? stpcpy(to, escape) : mempcpy(to, at, len);
+        at += len;
     }
-    return len;
+    return (size_t)(to - out);
 }
 
 void log_relay(enum log_level level, const char *event)
@@ -103,7 +110,7 @@ void log_relay(enum log_level level, const char *event)
         return;
     }
     len = (size_t)line_head(line, sizeof line, level);
-    len += mark_quotes(event, line + len, sizeof line - len - 1);
+    len += escape_event(event, line + len, sizeof line - len - 1);
     line[len++] = '\n';
     fwrite(line, 1, len, stderr); /* One write, so that lines do not mix. */
 }

@@ -28,7 +28,6 @@ struct reading {
 
 /* ---- printing */
 
-/* Others have chosen these texts: nothing in them reaches the terminal as a command. */
 static void print_member(const json_t *event, const char *before, const char *key)
 {
     const char *text = reply_text(event, key);
@@ -36,8 +35,7 @@ static void print_member(const json_t *event, const char *before, const char *ke
     if (!text)
         return;
     fputs(before, stdout);
-    for (; *text; text++)
-        putchar((unsigned char)*text < ' ' || *text == 0x7f ? '?' : *text);
+    reply_print_text(text);
 }
 
 static void print_line(const json_t *event)

@@ -14,6 +14,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/hex.h"
 #include "proto/base/mem.h"
+#include "server/base/output.h"
 #include "server/cli/arguments.h"
 #include "server/cli/ask.h"
 #include "server/cli/cmd.h"
@@ -106,24 +107,11 @@ static void take_taken(struct session *session, uint64_t len)
     session->taken += len;
 }
 
-static bool write_all(int fd, const ProtobufCBinaryData *data)
-{
-    size_t at = 0;
-
-    while (at < data->len) {
-        ssize_t n = write(fd, data->data + at, data->len - at);
-
-        if (n < 0 && errno != EINTR)
-            return false;
-        at += n > 0 ? (size_t)n : 0;
-    }
-    return true;
-}
-
 static bool take_some(struct session *session, const Ask__Output *output)
 {
     session->heard += output->data.len;
-    if (write_all(output->error ? STDERR_FILENO : STDOUT_FILENO, &output->data))
+    if (output_raw(output->error ? STDERR_FILENO : STDOUT_FILENO,
+                   (struct bytes){output->data.data, output->data.len}))
         return true;
     session->code = EXIT_FAILED;
     return false;

@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "server/base/output.h"
 #include "server/cli/arguments.h"
 #include "server/cli/ask.h"
 #include "server/cli/cmd.h"
@@ -238,7 +240,7 @@ static int show_on(const char *program, const struct options *options)
     bool goes_on = true;
 
     screen_open(&screen, false);
-    fputs("\033[?7l", stdout); /* Cut long lines instead of wrapping them. */
+    output_raw_text(STDOUT_FILENO, "\033[?7l"); /* Cut long lines instead of wrapping them. */
     while (goes_on) {
         struct pollfd signals = {.fd = screen.signals, .events = POLLIN};
         uint32_t columns, rows;
@@ -249,15 +251,14 @@ static int show_on(const char *program, const struct options *options)
             ask_usages(program, options, rows > HEAD_LINES ? rows - HEAD_LINES : 1, screen.signals);
         if (!frame)
             break;
-        fputs("\033[H\033[2J", stdout); /* Clear the screen. */
+        output_raw_text(STDOUT_FILENO, "\033[H\033[2J"); /* Clear the screen. */
         print_text(frame->usages, options->containers);
         fflush(stdout);
         ask__frame__free_unpacked(frame, NULL);
         if (poll(&signals, 1, REFRESH_MS) > 0)
             goes_on = screen_signal(&screen) == SIGWINCH;
     }
-    fputs("\033[?7h", stdout);
-    fflush(stdout);
+    output_raw_text(STDOUT_FILENO, "\033[?7h");
     screen_close(&screen);
     return goes_on ? EXIT_FAILED : EXIT_DONE;
 }

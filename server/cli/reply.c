@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
 #include "proto/base/utf8.h"
 
 const char *reply_text(const json_t *object, const char *key)
@@ -13,6 +15,13 @@ const char *reply_text(const json_t *object, const char *key)
 json_int_t reply_number(const json_t *object, const char *key)
 {
     return json_integer_value(json_object_get(object, key));
+}
+
+void reply_print_text(const char *text)
+{
+    scope(text_free) char *masked = safe_text_masked(text);
+
+    fputs(masked, stdout);
 }
 
 void reply_print(const json_t *reply)

@@ -12,6 +12,9 @@
 const char *reply_text(const json_t *object, const char *key);
 json_int_t reply_number(const json_t *object, const char *key);
 
+/* Print a text of others within a line, on standard output (proto/base/safe_text.h). */
+void reply_print_text(const char *text);
+
 /* Print for --json: indented, on standard output. */
 void reply_print(const json_t *reply);
 /* The same, but it takes the reply. */

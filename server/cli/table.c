@@ -7,6 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
+#include "proto/base/safe_text.h"
 
 enum { GAP = 2 };
 
@@ -16,21 +17,10 @@ struct table {
     size_t count;
 };
 
-static char *printable(const char *text)
-{
-    char *copy = mem_string(text && *text ? text : "-");
-
-    for (char *c = copy; *c; c++) {
-        if ((unsigned char)*c < ' ' || *c == 0x7f)
-            *c = '?';
-    }
-    return copy;
-}
-
 void table_add(struct table *table, const char *text)
 {
     table->cells = mem_resize(table->cells, table->count + 1, sizeof(char *));
-    table->cells[table->count++] = printable(text);
+    table->cells[table->count++] = safe_text_masked(text && *text ? text : "-");
 }
 
 void table_add_number(struct table *table, long long number)

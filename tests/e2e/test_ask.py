@@ -36,6 +36,8 @@ def test_logs_are_told_by_every_manager_also_after_the_end(lab):
     task = arn.rsplit("/", 1)[1]
     assert lab.verb("logs", "--stderr", task[:20], "--dir", lab.directory).stdout == "wrong\n"
     line = [CAIS, "logs", "-f", "--tail", "1", task, "--dir", lab.directory]
+    with open("/dev/full", "w") as full:  # It does not follow on when its output fails.
+        assert subprocess.run(line, stdout=full, timeout=HANG_S).returncode == 1
     with contextlib.closing(subprocess.Popen(line, stdout=subprocess.PIPE, text=True).stdout) as following:
         assert following.readline() == "second\n"
         lab.client().stop_task(task=arn)

@@ -7,7 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
 #include "server/base/log.h"
+#include "server/base/output.h"
 #include "tests/unit/cases.h"
 
 static char taken[5000];
@@ -59,6 +62,72 @@ TEST(a_line_has_a_time_a_name_a_level_and_the_event)
     written_by(say_two_things, line, sizeof line);
     ck_assert_int_eq(line[10], 'T');
     ck_assert_str_eq(line + strlen("2026-01-01T00:00:00.000Z"), " m7 warning said.so number=3\n");
+}
+
+/* A user's text; what a log has of it; what a command prints, if that differs; and a table. */
+static const struct {
+    const char *text, *logged, *printed, *masked;
+} texts[] = {
+    {"gr\xc3\xbc\xc3\x9f \xe2\x82\xac \xf0\x9f\x98\x80", NULL, NULL, NULL},
+    {"a\nb", "a\\u000ab", "a\nb", "a?b"},
+    {"a\r\nb", "a\\u000d\\u000ab", "a\r\nb", "a??b"},
+    {"a\rb", "a\\u000db", NULL, "a?b"},
+    {"a\tb", "a\\u0009b", "a\tb", "a?b"},
+    {"\x1b[2J", "\\u001b[2J", NULL, "?[2J"},
+    {"a\b\x7f", "a\\u0008\\u007f", NULL, "a??"},
+    {"\xc2\x85\xc2\x9b", "\\u0085\\u009b", NULL, "??"},
+    {"\xe2\x80\xae\xe2\x80\xac", "\\u202e\\u202c", NULL, "??"},
+    {"\xe2\x81\xa7\xe2\x81\xa9", "\\u2067\\u2069", NULL, "??"},
+    {"\xe2\x80\x8f\xd8\x9c\xe2\x80\xa8", "\\u200f\\u061c\\u2028", NULL, "???"},
+    {"\x9b\xff", "\\x9b\\xff", NULL, "??"},
+    {"\xc0\x9b", "\\xc0\\x9b", NULL, "??"},
+    {"\xe2\x80", "\\xe2\\x80", NULL, "??"},
+};
+static const char *users_text;
+
+static void log_text(void)
+{
+    log_error("said.so name=\"%s\"", users_text);
+}
+
+/* Byte by byte, as characters may be cut where a buffer ends. */
+static void print_text(void)
+{
+    struct output output = {.fd = STDERR_FILENO};
+    FILE *stream = output_open(&output);
+
+    setvbuf(stream, NULL, _IONBF, 0);
+    for (const char *at = users_text; *at; at++)
+        fputc(*at, stream);
+    fputc('.', stream);
+    fclose(stream);
+}
+
+TEST(a_users_text_stays_text, .rows = ROWS(texts))
+{
+    const char *logged = texts[_i].logged ? texts[_i].logged : texts[_i].text;
+    scope(text_free) char *value = mem_format("name=\"%s\"\n", logged);
+    scope(text_free) char *printed = mem_format("%s.", texts[_i].printed ?: logged);
+    scope(text_free) char *masked = safe_text_masked(texts[_i].text);
+    char written[200];
+
+    users_text = texts[_i].text;
+    written_by(log_text, written, sizeof written);
+    ck_assert_str_eq(strstr(written, "name="), value);
+    written_by(print_text, written, sizeof written);
+    ck_assert_str_eq(written, printed);
+    ck_assert_str_eq(masked, texts[_i].masked ?: users_text);
+}
+
+TEST(a_line_that_grows_by_its_escapes_is_cut)
+{
+    char controls[4000] = "", written[9000];
+
+    memset(controls, '\n', sizeof controls - 1);
+    users_text = controls;
+    written_by(log_text, written, sizeof written);
+    ck_assert_uint_le(strlen(written), 4096);
+    ck_assert_str_eq(strchr(written, '\n'), "\n");
 }
 
 TEST(who_takes_events_has_them_alone)

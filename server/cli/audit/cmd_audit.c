@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
 #include "proto/base/timestamp.h"
 #include "server/api/cloudtrail/api.h"
 #include "server/base/duration.h"
@@ -139,16 +140,15 @@ static json_t *find_records(struct search *search)
 
 /* ---- printing */
 
-/* A cell, and what separates it from the next one; width 0: the last one of its line. Others have
- * chosen these texts: nothing in them reaches the terminal as a command. */
+/* A cell, and what separates it from the next one; width 0: the last one of its line. */
 static void print_cell(const char *text, int width)
 {
+    scope(text_free) char *masked = safe_text_masked(text && *text ? text : "-");
     int shown = 0;
 
-    for (text = text && *text ? text : "-"; *text; text++) {
-        putchar((unsigned char)*text < ' ' || *text == 0x7f ? '?' : *text);
-        shown += ((unsigned char)*text & 0xc0) != 0x80;
-    }
+    fputs(masked, stdout);
+    for (const char *at = masked; *at; at++)
+        shown += ((unsigned char)*at & 0xc0) != 0x80;
     if (width == 0)
         putchar('\n');
     else

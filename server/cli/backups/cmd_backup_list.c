@@ -45,7 +45,9 @@ static void print_failure(const char *what, const json_t *failure)
         return;
     printf("The last %s failed on %s", what, reply_text(failure, "manager"));
     print_at(failure, "failedAt");
-    printf(": %s\n", reply_text(failure, "reason"));
+    fputs(": ", stdout);
+    reply_print_text(reply_text(failure, "reason"));
+    putchar('\n');
 }
 
 static void print_list(const json_t *answer)

@@ -6,6 +6,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
 #include "proto/level/level.h"
 #include "server/api/operation.h"
 #include "server/base/disk_secret.h"
@@ -46,12 +47,11 @@ const char *contact_problem(struct contact *contact)
 /* place NULL: it is none of one place. */
 static void add_problem(struct contact *contact, const char *place, const char *why)
 {
+    scope(text_free) char *masked = safe_text_masked(why);
     struct buffer *problem = &contact->problem;
 
-    buffer_append_format(problem, "%s%s%s", problem->len > 0 ? "; " : "", place ? place : "",
-                         place ? ": " : "");
-    for (; *why; why++) /* A server's text does not reach the terminal as a command. */
-        buffer_append(problem, (unsigned char)*why < ' ' || *why == 0x7f ? "?" : why, 1);
+    buffer_append_format(problem, "%s%s%s%s", problem->len > 0 ? "; " : "", place ? place : "",
+                         place ? ": " : "", masked);
 }
 
 static bool lacks_port(const char *place)

@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
+#include "server/base/output.h"
 #include "server/cli/reply.h"
 
 enum {
@@ -52,18 +54,31 @@ static void print_object(const struct log_source *source, size_t len)
     json_decref(object);
 }
 
-static void print_text(const struct log_lines *lines, const struct log_source *source, size_t len)
+/* A line is passed on as the container wrote it. */
+static void print_text(struct log_lines *lines, const struct log_source *source, size_t len)
 {
     if (lines->tasks)
-        printf("%.*s", ID_SHOWN, source->place.task);
+        buffer_append_format(&lines->raw, "%.*s", ID_SHOWN, source->place.task);
     if (lines->containers)
-        printf("%s%s", lines->tasks ? "/" : "", source->place.container);
+        buffer_append_format(&lines->raw, "%s%s", lines->tasks ? "/" : "", source->place.container);
     if (lines->tasks || lines->containers)
-        printf(" | ");
-    fwrite(source->line.base, 1, len, stdout);
+        buffer_append_text(&lines->raw, " | ");
+    buffer_append(&lines->raw, source->line.base, len);
 }
 
-static void print_line(const struct log_lines *lines, struct log_source *source, size_t len)
+static void flush(struct log_lines *lines)
+{
+    if (!output_raw(STDOUT_FILENO, (struct bytes){lines->raw.base, lines->raw.len}))
+        lines->write_failed = true;
+    buffer_clear(&lines->raw);
+}
+
+bool log_lines_failed(const struct log_lines *lines)
+{
+    return lines->write_failed || ferror(stdout);
+}
+
+static void print_line(struct log_lines *lines, struct log_source *source, size_t len)
 {
     if (lines->json)
         print_object(source, len);
@@ -72,7 +87,7 @@ static void print_line(const struct log_lines *lines, struct log_source *source,
     buffer_consume(&source->line, len);
 }
 
-static void print_lines(const struct log_lines *lines, struct log_source *source)
+static void print_lines(struct log_lines *lines, struct log_source *source)
 {
     for (;;) {
         const struct buffer *line = &source->line;
@@ -96,7 +111,7 @@ void log_lines_take(struct log_lines *lines, const char *task, const Ask__Output
         source->place.at = place->at;
     }
     print_lines(lines, source);
-    fflush(stdout);
+    flush(lines);
 }
 
 bool log_lines_have(const struct log_lines *lines, const char *task)
@@ -119,13 +134,13 @@ void log_lines_places(const struct log_lines *lines, const char *task, Ask__Logs
     }
 }
 
-static void print_rest(const struct log_lines *lines, struct log_source *source)
+static void print_rest(struct log_lines *lines, struct log_source *source)
 {
     if (source->line.len == 0)
         return;
     print_line(lines, source, source->line.len);
     if (!lines->json && (lines->tasks || lines->containers))
-        putchar('\n');
+        buffer_append_text(&lines->raw, "\n");
 }
 
 void log_lines_fini(struct log_lines *lines)
@@ -140,5 +155,6 @@ void log_lines_fini(struct log_lines *lines)
         free(source);
     }
     free(lines->list);
-    fflush(stdout);
+    flush(lines);
+    buffer_fini(&lines->raw);
 }

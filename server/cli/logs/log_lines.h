@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "proto/ask.pb-c.h"
+#include "proto/base/bytes.h"
 
 struct log_source;
 
@@ -17,7 +18,12 @@ struct log_lines {
     bool containers; /* The prefix names the container. */
     struct log_source **list;
     size_t count;
+    struct buffer raw; /* Lines that are about to be written. */
+    bool write_failed; /* Of `raw`. */
 };
+
+/* Whether standard output has failed, so that there is no use in going on. */
+bool log_lines_failed(const struct log_lines *lines);
 
 /* Print output of a worker. task: used if the worker is too old to name the task itself. */
 void log_lines_take(struct log_lines *lines, const char *task, const Ask__Output *output);

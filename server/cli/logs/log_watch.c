@@ -461,7 +461,7 @@ int log_watch(const struct log_wish *wish)
     for (size_t i = 0; i < FEEDS_MAX; i++)
         watch.feeds[i].ask.channel.fd = -1;
     add_task(&watch, wish->question->task, "");
-    while (!is_over(&watch) && !ferror(stdout)) {
+    while (!is_over(&watch) && !log_lines_failed(&watch.lines)) {
         if (!ask_on(&watch)) {
             watch.code = EXIT_FAILED;
             break;
@@ -471,5 +471,5 @@ int log_watch(const struct log_wish *wish)
         list_again(&watch);
     }
     watch_fini(&watch);
-    return ferror(stdout) ? EXIT_FAILED : watch.code;
+    return log_lines_failed(&watch.lines) ? EXIT_FAILED : watch.code;
 }

@@ -174,7 +174,7 @@ static int pass_over(struct pass *pass)
         free(token);
         token = mem_string(json_string_value(json_object_get(page, "nextToken")));
         json_decref(page);
-    } while (token && !ferror(stdout));
+    } while (token && !(pass->lines && log_lines_failed(pass->lines)));
     return 0;
 }
 

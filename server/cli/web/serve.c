@@ -10,6 +10,7 @@
 
 #include "proto/balancing/node_addresses.h"
 #include "proto/base/mem.h"
+#include "proto/base/safe_text.h"
 #include "proto/base/utf8.h"
 #include "proto/task/task_network.h"
 #include "server/cli/client.h"
@@ -455,22 +456,26 @@ static bool say_hindrance(const struct serve *serve, const json_t *service)
     static const char *const pieces[] = {") was unable to place ", ") is unhealthy in ",
                                          ") the load balancer does not reach "};
     double since = created_at(primary_of(service));
+    scope(text_free) char *masked = NULL;
     const char *message = NULL;
 
     for (size_t i = 0; !message && i < sizeof pieces / sizeof *pieces; i++)
         message = event_with(service, pieces[i], since);
-    if (message)
-        fprintf(stderr, "%s: still waiting: %s\n", serve->program, message);
-    if (message && serve->cwd && strstr(message, "Connection refused"))
+    if (!message)
+        return false;
+    masked = safe_text_masked(message);
+    fprintf(stderr, "%s: still waiting: %s\n", serve->program, masked);
+    if (serve->cwd && strstr(message, "Connection refused"))
         fprintf(stderr, "the program has to listen at the port that the variable PORT says\n");
-    return message != NULL;
+    return true;
 }
 
 static int say_failed(const struct serve *serve, const json_t *service, const char *what)
 {
     const char *reason = reason_of(service);
+    scope(text_free) char *masked = safe_text_masked(reason ? reason : "no reason");
 
-    verb_failed(serve->program, "%s %s: %s", serve->name, what, reason ? reason : "no reason");
+    verb_failed(serve->program, "%s %s: %s", serve->name, what, masked);
     fprintf(stderr, "`cais logs %s%s` has what it wrote\n", serve->name,
             contact_is_local(serve->contact) ? "" : contact_words(serve->contact));
     return EXIT_FAILED;

@@ -13,6 +13,7 @@
 
 #include "proto/base/err.h"
 #include "proto/base/mem.h"
+#include "server/base/output.h"
 #include "server/base/settings.h"
 #include "server/net/master.h"
 #include "server/worker/clock.h"
@@ -320,7 +321,8 @@ static void show(void *context, const struct image_progress *progress)
     display->again_ms = now_ms + DISPLAY_MS;
     image_pull_note(&display->pull, progress);
     text = image_pull_text(&display->pull);
-    fprintf(stderr, CLEAR_LINE "%s", text);
+    output_raw_text(STDERR_FILENO, CLEAR_LINE);
+    fputs(text, stderr);
     free(text);
 }
 
@@ -336,7 +338,7 @@ static int pull(const char *verb, const char *dir, const char *reference, json_t
     int r = image_acquire(dir, &request, &image, &problem);
 
     if (shows)
-        fputs(CLEAR_LINE, stderr);
+        output_raw_text(STDERR_FILENO, CLEAR_LINE);
     if (r != 0)
         return fail(verb, reference, problem);
     if (pulled)
