@@ -293,6 +293,7 @@ static bool read_map(struct json *json, const ProtobufCFieldDescriptor *field,
 
     if (*json->at != '{')
         return reader_refuse_type(&json->reader, "object", place);
+    *entries = mem_zeroed(1, sizeof **entries); /* As with lists. */
     if (!enter(json, '}', &within))
         return false;
     while (has_next(json, &within)) {

@@ -352,13 +352,13 @@ void json_print(const ProtobufCMessage *message, struct buffer *out)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
     const struct heads *heads = type_cache_get(&heads_known, type, heads_make);
-    const bool *always = printed_always(type);
+    const enum printed_list *lists = printed_lists(type);
     size_t begin = out->len;
 
     for (unsigned i = 0; i < type->n_fields; i++) {
         size_t from;
 
-        if (!member_is_printed(message, always, i))
+        if (!member_is_printed(message, lists, i))
             continue;
         from = i > 0 ? heads->ends[i - 1] : 0;
         buffer_append(out, (const char *)heads + heads->offset + from, heads->ends[i] - from);

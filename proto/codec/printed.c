@@ -7,6 +7,7 @@
 #include "proto/codec/type_cache.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/fis.pb-c.h"
+#include "proto/logs.pb-c.h"
 #include "proto/scaling.pb-c.h"
 #include "proto/scheduler.pb-c.h"
 #include "proto/secrets.pb-c.h"
@@ -14,16 +15,16 @@
 
 enum { KEPT_MAX = 5 };
 
-/* Messages in which AWS leaves out empty lists instead of printing []: a task definition is
- * returned as it was registered, and some members appear only if they have elements. All other
- * messages print every empty list. */
-static const struct {
+/* A type whose empty lists and maps are left out, but for some. */
+struct terse_type {
     const ProtobufCMessageDescriptor *type;
-    const char *kept[KEPT_MAX]; /* Fields that are printed as [] even so. */
-} terse[] = {
+    const char *kept[KEPT_MAX]; /* Fields that are printed as [] or {} even so. */
+};
+
+/* The parts of a task definition, which is returned as it was registered. */
+static const struct terse_type as_given[] = {
     {&ecs__container_definition__descriptor,
      {"port_mappings", "environment", "mount_points", "volumes_from"}},
-    {&ecs__task_definition__descriptor, {"volumes", "placement_constraints", "compatibilities"}},
     {&ecs__linux_parameters__descriptor, {NULL}},
     {&ecs__kernel_capabilities__descriptor, {NULL}},
     {&ecs__device__descriptor, {NULL}},
@@ -34,6 +35,12 @@ static const struct {
     {&ecs__firelens_configuration__descriptor, {NULL}},
     {&ecs__docker_volume_configuration__descriptor, {NULL}},
     {&ecs__proxy_configuration__descriptor, {NULL}},
+};
+
+/* Messages in which members appear only if they have elements. All other messages print every empty
+ * list, and no empty map. */
+static const struct terse_type terse[] = {
+    {&ecs__task_definition__descriptor, {"volumes", "placement_constraints", "compatibilities"}},
     {&ecs__container_override__descriptor, {NULL}},
     {&ecs__container__descriptor, {"network_bindings", "network_interfaces"}},
     {&ecs__deployment__descriptor, {NULL}},
@@ -45,6 +52,8 @@ static const struct {
     {&fis__experiment_action__descriptor, {NULL}},
     {&fis__experiment_template__descriptor, {NULL}},
     {&fis__experiment__descriptor, {NULL}},
+    {&logs__list_tags_log_group_response__descriptor, {"tags"}},
+    {&logs__list_tags_for_resource_response__descriptor, {"tags"}},
     {&scheduler__ecs_parameters__descriptor, {NULL}},
     {&scaling__customized_metric_specification__descriptor, {NULL}},
     {&sqs__list_queues_response__descriptor, {NULL}},
@@ -65,37 +74,56 @@ bool field_is_keyed(const ProtobufCFieldDescriptor *field)
             type == &fis__named_action_target__descriptor);
 }
 
-static bool empty_is_printed(const ProtobufCMessageDescriptor *type,
-                             const ProtobufCFieldDescriptor *field)
+static const struct terse_type *find(const struct terse_type *rows, size_t count,
+                                     const ProtobufCMessageDescriptor *type)
 {
-    if (field->descriptor == &ecs__map_entry__descriptor ||
-        field->descriptor == &cloudwatch__number__descriptor || field_is_keyed(field) ||
-        field->descriptor == &secrets__stages__descriptor)
-        return false;
-    for (size_t row = 0; row < sizeof terse / sizeof terse[0]; row++) {
-        if (terse[row].type != type)
-            continue;
-        for (size_t i = 0; i < KEPT_MAX && terse[row].kept[i]; i++)
-            if (*terse[row].kept[i] == *field->name && strcmp(terse[row].kept[i], field->name) == 0)
-                return true;
-        return false;
-    }
-    return true;
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].type == type)
+            return &rows[i];
+    return NULL;
 }
 
-static void *always_make(const ProtobufCMessageDescriptor *type)
+static bool is_kept(const struct terse_type *row, const ProtobufCFieldDescriptor *field)
 {
-    bool *always = mem_new_array(bool, type->n_fields);
+    for (size_t i = 0; i < KEPT_MAX && row->kept[i]; i++)
+        if (strcmp(row->kept[i], field->name) == 0)
+            return true;
+    return false;
+}
+
+static bool is_object(const ProtobufCFieldDescriptor *field)
+{
+    return field->descriptor == &ecs__map_entry__descriptor ||
+           field->descriptor == &cloudwatch__number__descriptor || field_is_keyed(field) ||
+           field->descriptor == &secrets__stages__descriptor;
+}
+
+static enum printed_list list_rule(const ProtobufCMessageDescriptor *type,
+                                   const ProtobufCFieldDescriptor *field)
+{
+    const struct terse_type *row = find(as_given, sizeof as_given / sizeof *as_given, type);
+
+    if (type == &ecs__register_task_definition_request__descriptor &&
+        strcmp(field->name, "empty_lists") == 0)
+        return PRINTED_NEVER;
+    if (row)
+        return is_kept(row, field) ? PRINTED_ALWAYS : PRINTED_IF_GIVEN;
+    row = find(terse, sizeof terse / sizeof *terse, type);
+    return (row ? is_kept(row, field) : !is_object(field)) ? PRINTED_ALWAYS : PRINTED_IF_FILLED;
+}
+
+static void *lists_make(const ProtobufCMessageDescriptor *type)
+{
+    enum printed_list *lists = mem_new_array(enum printed_list, type->n_fields);
 
     for (unsigned i = 0; i < type->n_fields; i++)
-        always[i] = type->fields[i].label == PROTOBUF_C_LABEL_REPEATED &&
-                    empty_is_printed(type, &type->fields[i]);
-    return always;
+        lists[i] = list_rule(type, &type->fields[i]);
+    return lists;
 }
 
-static struct type_cache always_known;
+static struct type_cache lists_known;
 
-const bool *printed_always(const ProtobufCMessageDescriptor *type)
+const enum printed_list *printed_lists(const ProtobufCMessageDescriptor *type)
 {
-    return type_cache_get(&always_known, type, always_make);
+    return type_cache_get(&lists_known, type, lists_make);
 }

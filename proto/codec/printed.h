@@ -12,18 +12,30 @@
  * member, and a message as its second. */
 bool field_is_keyed(const ProtobufCFieldDescriptor *field);
 
-/* For each field of a type: is it a list that is printed even if it is empty? ECS leaves some out
- * (the table in printed.c). The array lives until the process ends. */
-const bool *printed_always(const ProtobufCMessageDescriptor *type);
+/* When a list is printed. AWS leaves some empty ones out (the table in printed.c). */
+enum printed_list {
+    PRINTED_NEVER, /* It is Cais's own. */
+    PRINTED_IF_FILLED,
+    PRINTED_IF_GIVEN, /* Also if it is empty, but has an array: as json_parse() leaves []. */
+    PRINTED_ALWAYS,
+};
 
-/* Is the member with this index printed? `always` is printed_always() of the message's type. */
-static inline bool member_is_printed(const ProtobufCMessage *message, const bool *always,
-                                     unsigned index)
+/* That of each field of a type. The array lives until the process ends. */
+const enum printed_list *printed_lists(const ProtobufCMessageDescriptor *type);
+
+/* Is the member with this index printed? `lists` is printed_lists() of the message's type. */
+static inline bool member_is_printed(const ProtobufCMessage *message,
+                                     const enum printed_list *lists, unsigned index)
 {
     const ProtobufCFieldDescriptor *field = &message->descriptor->fields[index];
 
-    if (field->label == PROTOBUF_C_LABEL_REPEATED)
-        return always[index] || message_const_member(message, size_t, field->quantifier_offset) > 0;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        if (lists[index] == PRINTED_IF_FILLED)
+            return message_const_member(message, size_t, field->quantifier_offset) > 0;
+        if (lists[index] == PRINTED_IF_GIVEN)
+            return message_const_member(message, void *, field->offset) != NULL;
+        return lists[index] == PRINTED_ALWAYS;
+    }
     if (field->type == PROTOBUF_C_TYPE_STRING || field->type == PROTOBUF_C_TYPE_MESSAGE)
         return message_const_member(message, void *, field->offset) != NULL;
     return message_const_member(message, protobuf_c_boolean, field->quantifier_offset);

@@ -451,6 +451,7 @@ static bool read_map(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
         return false;
     if (head.major != MAP)
         return reader_refuse_type(&cbor->reader, "object", place);
+    *entries = mem_zeroed(1, sizeof **entries); /* As with lists. */
     if (!enter(cbor, &head, &within))
         return false;
     while (has_next(cbor, &within)) {

@@ -279,14 +279,14 @@ static void print_field(const ProtobufCMessage *message, const ProtobufCFieldDes
 void cbor_print(const ProtobufCMessage *message, struct buffer *out)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
-    const bool *always = printed_always(type);
+    const enum printed_list *lists = printed_lists(type);
     size_t count = 0;
 
     for (unsigned i = 0; i < type->n_fields; i++)
-        count += member_is_printed(message, always, i);
+        count += member_is_printed(message, lists, i);
     cbor_print_map(count, out);
     for (unsigned i = 0; i < type->n_fields; i++) {
-        if (!member_is_printed(message, always, i))
+        if (!member_is_printed(message, lists, i))
             continue;
         print_name(type, type->fields[i].name, out);
         print_field(message, &type->fields[i], out);

@@ -41,6 +41,7 @@ struct world {
     struct rng rng;
     uint64_t index; /* Of the last command applied. */
     uint64_t time_ms;
+    _Atomic uint32_t level;
 
     pthread_t thread;
     pthread_mutex_t lock; /* Guards what follows. */
@@ -113,6 +114,7 @@ static inline void world_raise_level(uint32_t level)
     command.body_case = COMMAND__COMMAND__BODY_RAISE_LEVEL;
     command.raise_level = &body;
     world_do(&command);
+    world.level = level;
 }
 
 /* RunTask as the leader would: the tasks go round the workers, whose seqs are 1, 2 and 3. */
@@ -239,6 +241,7 @@ static void world_status(struct core *core, struct core_status *out)
                                 .commit_index = 41,
                                 .applied_index = 40,
                                 .ready = false,
+                                .level = world.level,
                                 .role = MEMBER_STANDBY,
                                 .leader_name = "m1"};
 }

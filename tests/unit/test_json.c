@@ -110,7 +110,7 @@ static const struct {
      "{\"size\":7,\"bootId\":\"\",\"highIds\":[4294967295,1]}"},
     {"what was given is echoed", &ecs__linux_parameters__descriptor,
      "{\"capabilities\":{\"drop\":[\"ALL\"]},\"tmpfs\":[]}",
-     "{\"capabilities\":{\"drop\":[\"ALL\"]}}"},
+     "{\"capabilities\":{\"drop\":[\"ALL\"]},\"tmpfs\":[]}"},
     {"the lists a task definition always shows", &ecs__task_definition__descriptor,
      "{\"family\":\"web\"}",
      "{\"family\":\"web\",\"volumes\":[],\"placementConstraints\":[],\"compatibilities\":[]}"},

@@ -7,6 +7,7 @@
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
+#include "proto/task/empty_lists.h"
 #include "proto/task/exit_codes.h"
 #include "proto/task/fargate.h"
 #include "proto/task/task_requires.h"
@@ -63,6 +64,7 @@ static void read_exit_codes(Ecs__RegisterTaskDefinitionRequest *spec)
 static void add_spec(Ecs__TaskDefinition *definition, Ecs__RegisterTaskDefinitionRequest *spec)
 {
     read_exit_codes(spec);
+    empty_lists_restore(spec);
     MOVE_LIST(definition, container_definitions, spec, container_definitions);
     MOVE_LIST(definition, volumes, spec, volumes);
     MOVE_LIST(definition, placement_constraints, spec, placement_constraints);

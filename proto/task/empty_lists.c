@@ -1,0 +1,85 @@
+#include "proto/task/empty_lists.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/codec/message.h"
+
+/* Called for each list without elements. *items is NULL unless it was given. */
+typedef void list_visitor(Ecs__RegisterTaskDefinitionRequest *spec, const char *path, void **items);
+
+struct walk {
+    Ecs__RegisterTaskDefinitionRequest *spec;
+    list_visitor *visit;
+};
+
+static void walk_message(const struct walk *walk, ProtobufCMessage *message, const char *path);
+
+static void walk_field(const struct walk *walk, ProtobufCMessage *message,
+                       const ProtobufCFieldDescriptor *field, const char *above)
+{
+    scope(text_free) char *path = mem_format("%s%u", above, field->id);
+    void **member = &message_member(message, void *, field->offset);
+    size_t count;
+
+    if (field->label != PROTOBUF_C_LABEL_REPEATED) {
+        walk_message(walk, *member, path);
+        return;
+    }
+    count = message_member(message, size_t, field->quantifier_offset);
+    if (count == 0 && *above) /* The request's own lists have their rules. */
+        walk->visit(walk->spec, path, member);
+    for (size_t i = 0; field->type == PROTOBUF_C_TYPE_MESSAGE && i < count; i++) {
+        scope(text_free) char *item = mem_format("%s.%zu", path, i);
+
+        walk_message(walk, ((ProtobufCMessage **)*member)[i], item);
+    }
+}
+
+static void walk_message(const struct walk *walk, ProtobufCMessage *message, const char *path)
+{
+    scope(text_free) char *above = mem_format("%s%s", path, *path ? "." : "");
+
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+
+        if (field->label == PROTOBUF_C_LABEL_REPEATED ||
+            (field->type == PROTOBUF_C_TYPE_MESSAGE && message_has(message, field)))
+            walk_field(walk, message, field, above);
+    }
+}
+
+static int compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void note(Ecs__RegisterTaskDefinitionRequest *spec, const char *path, void **items)
+{
+    if (!*items)
+        return;
+    spec->empty_lists = message_room(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
+    spec->empty_lists[spec->n_empty_lists++] = mem_string(path);
+}
+
+void empty_lists_note(Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    while (spec->n_empty_lists > 0) /* Clients have no say in it. */
+        free(spec->empty_lists[--spec->n_empty_lists]);
+    walk_message(&(struct walk){spec, note}, &spec->base, "");
+    if (spec->n_empty_lists > 0)
+        qsort(spec->empty_lists, spec->n_empty_lists, sizeof(char *), compare);
+}
+
+static void restore(Ecs__RegisterTaskDefinitionRequest *spec, const char *path, void **items)
+{
+    if (!*items && bsearch(&path, spec->empty_lists, spec->n_empty_lists, sizeof(char *), compare))
+        *items = mem_zeroed(1, 1);
+}
+
+void empty_lists_restore(Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    if (spec->n_empty_lists > 0)
+        walk_message(&(struct walk){spec, restore}, &spec->base, "");
+}
