@@ -48,6 +48,8 @@ struct api {
     atomic_uint_fast64_t answers[OPERATIONS_MAX + 1][COUNTED_STATUSES];
     struct histogram durations[OPERATIONS_MAX + 1];
     struct census *census;
+    char *_Atomic region;               /* The cluster's; NULL: not read yet. */
+    atomic_uint_fast64_t region_log_ms; /* No request of another region is logged before. */
 
     pthread_mutex_t lock; /* Guards what follows. */
     struct list waiting; /* Of struct waiting: in the core, with an exchange that waits for them. */
@@ -180,6 +182,11 @@ Command__Problem *operation_problem(const struct exchange *exchange, const Sts__
  */
 Command__Problem *login_problem(const struct exchange *exchange, const char *password,
                                 struct caller *out, Sts__Session **out_session);
+
+/* region.c: log a request that is signed for another region than the cluster's, now and then. */
+void region_log_mismatch(const struct exchange *exchange);
+/* The problem's text with a note on such a mismatch, if that may be its cause; or NULL. Gives. */
+char *region_explain(const struct exchange *exchange, const Command__Problem *problem);
 
 /* status.c: the row of api.answers for an operation (NULL: none), and the operation of a row. */
 size_t counted_row(const struct operation *operation);

@@ -62,6 +62,7 @@ static void api_free(struct api *api)
     must(list_is_empty(&api->waiting));
     pthread_cond_destroy(&api->resumed);
     pthread_mutex_destroy(&api->lock);
+    free(api->region);
     principals_free(api->principals);
     carriers_free(api->carriers);
     census_free(api->census);
@@ -370,6 +371,16 @@ static void keep_uri(struct exchange *exchange, const char *uri)
         presigned_read((struct bytes){query + 1, strlen(query + 1)}, &exchange->presigned);
 }
 
+/* libmicrohttpd takes the query apart in the connection's memory, and closes the connection if 200
+ * values do not fit. The exchange has its own copy, so the library is left an empty one. */
+static void hide_query(const char *uri)
+{
+    char *query = strchr(uri, '?');
+
+    if (query)
+        query[1] = '\0';
+}
+
 /* Only those of api_take() are Unix sockets at the API's port. */
 static bool is_from_task(const struct api *api, struct MHD_Connection *connection)
 {
@@ -396,6 +407,7 @@ static void *exchange_new(void *context, const char *uri, struct MHD_Connection 
     rng_seed(&rng, api->seed + atomic_fetch_add(&api->exchanges, 1));
     rng_uuid(&rng, exchange->id);
     keep_uri(exchange, path_of(uri));
+    hide_query(uri);
     return exchange;
 }
 

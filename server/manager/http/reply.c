@@ -127,9 +127,11 @@ enum MHD_Result answer_problem(struct exchange *exchange, const Command__Problem
 {
     const char *name =
         *problem->name ? problem->name : operation_error(exchange->operation, problem->code);
+    scope(text_free) char *explained = region_explain(exchange, problem);
     const struct refusal refusal = {
-        name, problem->text, operation_error_status(exchange->operation, problem->code, name),
-        problem->resource_ids, problem->n_resource_ids};
+        name, explained ? explained : problem->text,
+        operation_error_status(exchange->operation, problem->code, name), problem->resource_ids,
+        problem->n_resource_ids};
 
     return refuse(exchange, &refusal, NULL);
 }

@@ -8,6 +8,7 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
+#include "proto/task/empty_lists.h"
 #include "proto/task/exit_codes.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
@@ -177,6 +178,18 @@ static bool is_of_known(const Command__Problem *problem, const struct caller *ca
     return problem->code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED && *caller->key;
 }
 
+/* Below their level the empty lists are not kept, and the request is taken all the same. */
+static void note_empty_lists(const struct api *api, ProtobufCMessage *request)
+{
+    struct core_status status;
+
+    if (request->descriptor != &ecs__register_task_definition_request__descriptor)
+        return;
+    api->config.door.status(api->config.door.core, &status);
+    if (status.level >= LEVEL_EMPTY_LISTS)
+        empty_lists_note((Ecs__RegisterTaskDefinitionRequest *)request);
+}
+
 static void ask(void *context)
 {
     struct asking *asking = context;
@@ -195,6 +208,8 @@ static void ask(void *context)
         name_cluster_first(asking);
     else if (asking->request && asking->caller.kind == CALLER_USER)
         name_caller(asking->request, asking->caller.name);
+    if (asking->request)
+        note_empty_lists(exchange->api, asking->request);
     if (asking->request && exchange->operation->api == &queue_api)
         queue_request_name_sender(asking->request, &asking->caller);
     if (asking->request && exchange->operation->open)
@@ -249,6 +264,8 @@ static enum MHD_Result begin(struct exchange *exchange)
     if (!guard_run(GUARD_THREAD, exchange->operation->name, ask, &asking))
         return answer_left(exchange);
     exchange->caller = asking.caller;
+    if (asking.is_known)
+        region_log_mismatch(exchange);
     if (asking.problem && asking.is_known)
         record_refused(exchange, asking.session);
     else if (!asking.problem && !exchange->operation->upgrades) /* answer_upgrade() judges those. */

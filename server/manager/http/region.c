@@ -1,0 +1,86 @@
+/* Requests that are signed for another region than the cluster's. They are served, but the ARNs
+ * and zones that their sender expects are not there, so the mismatch is named. */
+#include <string.h>
+
+#include "proto/sigv4/sigv4.h"
+#include "server/base/log.h"
+#include "server/manager/core/visibility.h"
+#include "server/manager/core_loop.h"
+#include "server/manager/http/http_internal.h"
+
+enum { LOG_EVERY_MS = 10 * 60 * 1000 };
+
+/* The cluster's region, which never changes. NULL: not known yet. */
+static const char *own_region(struct api *api)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
+    char *known = atomic_load(&api->region);
+
+    if (known || read_stale(api->config.env, &txn) != 0 || table_settings(txn, &settings) != 0)
+        return known;
+    if (atomic_compare_exchange_strong(&api->region, &known, settings->region))
+        return steal(settings->region);
+    return known;
+}
+
+static bool begins_with(const char *text, const char *beginning)
+{
+    return text && strncmp(text, beginning, strlen(beginning)) == 0;
+}
+
+/* SDKs sign for us-east-1 with the global services, as `cais` and the console do with all. */
+static bool names_its_region(const struct exchange *exchange)
+{
+    const char *agent = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
+                                                    MHD_HTTP_HEADER_USER_AGENT);
+    const struct api_definition *api = exchange->operation->api;
+
+    return !api->operators && strcmp(api->service, "iam") != 0 &&
+           strcmp(api->service, "sts") != 0 && !begins_with(agent, "cais/") &&
+           !begins_with(agent, "Mozilla/");
+}
+
+/* Gives the region of the signature; NULL: it is the cluster's, or says nothing. */
+static char *other_region(const struct exchange *exchange, const char **out_own)
+{
+    char why[SIGV4_WHY_CHARS];
+    struct sigv4 parts;
+
+    if (!exchange->operation || !names_its_region(exchange) ||
+        sigv4_parse(exchange_authorization(exchange), "any date", &parts, why) != 0)
+        return NULL;
+    *out_own = own_region(exchange->api);
+    if (!*out_own || (parts.region.len == strlen(*out_own) &&
+                      memcmp(parts.region.base, *out_own, parts.region.len) == 0))
+        return NULL;
+    return mem_format("%.*s", parts.region.len < 64 ? (int)parts.region.len : 64,
+                      (const char *)parts.region.base);
+}
+
+void region_log_mismatch(const struct exchange *exchange)
+{
+    uint_fast64_t next_ms = atomic_load(&exchange->api->region_log_ms), now_ms = core_loop_now_ms();
+    const char *own = NULL;
+    scope(text_free) char *other = now_ms < next_ms ? NULL : other_region(exchange, &own);
+
+    if (other && atomic_compare_exchange_strong(&exchange->api->region_log_ms, &next_ms,
+                                                now_ms + LOG_EVERY_MS))
+        log_warning("api.other_region action=%s signed=\"%s\" region=%s", exchange->operation->name,
+                    other, own);
+}
+
+char *region_explain(const struct exchange *exchange, const Command__Problem *problem)
+{
+    const char *own = NULL;
+    bool may_be_cause = problem->code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED ||
+                        strcasestr(problem->text, "zone") || strstr(problem->text, "arn:");
+    scope(text_free) char *other = may_be_cause ? other_region(exchange, &own) : NULL;
+
+    if (!other)
+        return NULL;
+    return mem_format(
+        "%s (The request is signed for the region %s, but this cluster is %s, and so "
+        "are its ARNs and zones. Use that region, or make the cluster with --region.)",
+        problem->text, other, own);
+}
