@@ -29,6 +29,11 @@ static const struct exception balancing_members[] = {
     {NULL, NULL},
 };
 
+static const struct exception network_members[] = {
+    {"enable_resource_name_dns_aaaa_record", "EnableResourceNameDnsAAAARecord"},
+    {NULL, NULL},
+};
+
 static const struct exception identity_members[] = {
     {"aws_service_name", "AWSServiceName"},       {"mfa_devices", "MFADevices"},
     {"ssh_public_key_id", "SSHPublicKeyId"},      {"ssh_public_keys", "SSHPublicKeys"},
@@ -99,6 +104,7 @@ static const struct spelling spellings[] = {
     {"acm", .irregular = certificate_members},
     {"cloudwatch", .irregular = alarm_members},
     {"discovery", .irregular = discovery_members},
+    {"ec2", .irregular = network_members},
     {"elbv2", .irregular = balancing_members},
     {"events", .irregular = event_members},
     {"iam", .irregular = identity_members},

@@ -156,9 +156,33 @@ static bool put_time(struct reader *reader, const struct value *value, const str
     return true;
 }
 
+/* In JSON, SDKs send such numbers as texts. */
+static bool is_not_finite(const struct value *value)
+{
+    if (value->kind != VALUE_TEXT)
+        return value->kind == VALUE_REAL && !isfinite(value->real);
+    return strcmp(value->text, "NaN") == 0 ||
+           strcmp(value->text + (*value->text == '-'), "Infinity") == 0;
+}
+
+/* CloudWatch reads NaN and the infinities, and refuses them as values. */
+static bool refuse_metric_value(struct reader *reader, const struct place *place)
+{
+    scope(buffer_fini) struct buffer path = {0};
+
+    append_place(place, &path);
+    reader->problem =
+        problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                    "The value for parameter %s is invalid: it is not finite.", buffer_text(&path));
+    return false;
+}
+
 static bool put_real(struct reader *reader, const struct value *value, const struct place *place,
                      double *out)
 {
+    if (is_not_finite(value) && reader->request &&
+        strcmp(reader->request->package_name, "cloudwatch") == 0)
+        return refuse_metric_value(reader, place);
     if (value->kind != VALUE_INTEGER && value->kind != VALUE_REAL)
         return reader_refuse_type(reader, "number", place);
     if (value->kind == VALUE_REAL && !isfinite(value->real))

@@ -194,6 +194,16 @@ const char *operation_error(const struct operation *operation, Command__ErrorCod
     return problem_name(code);
 }
 
+/* The caller is unknown, or has no right. */
+static bool is_forbidden(Command__ErrorCode code)
+{
+    return code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED ||
+           code == COMMAND__ERROR_CODE__ERROR_MISSING_AUTHENTICATION_TOKEN ||
+           code == COMMAND__ERROR_CODE__ERROR_UNRECOGNIZED_CLIENT ||
+           code == COMMAND__ERROR_CODE__ERROR_INVALID_SIGNATURE ||
+           code == COMMAND__ERROR_CODE__ERROR_EXPIRED_TOKEN;
+}
+
 unsigned operation_error_status(const struct operation *operation, Command__ErrorCode code,
                                 const char *name)
 {
@@ -202,6 +212,8 @@ unsigned operation_error_status(const struct operation *operation, Command__Erro
     for (size_t i = 0; api && i < api->status_count; i++)
         if (strcmp(api->statuses[i].name, name) == 0)
             return api->statuses[i].status;
+    if (api && (api->version || api->protocol == API_REST) && is_forbidden(code))
+        return 403; /* Only the APIs that have always spoken JSON answer 400 for these. */
     return (unsigned)problem_status(code);
 }
 

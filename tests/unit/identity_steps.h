@@ -66,13 +66,24 @@ static inline void check_value(const struct step *step, json_t *answer)
     free(text);
 }
 
+static inline int status_of_refusal(const char *name)
+{
+    if (strcmp(name, "NoSuchEntity") == 0)
+        return 404;
+    if (strcmp(name, "EntityAlreadyExists") == 0 || strcmp(name, "DeleteConflict") == 0 ||
+        strcmp(name, "LimitExceeded") == 0)
+        return 409;
+    return strncmp(name, "AccessDenied", strlen("AccessDenied")) == 0 ? 403 : 400;
+}
+
 static inline void take_step(const struct step *step)
 {
     int status;
     json_t *answer = iam(step->operation, step->body, &status);
 
     if (step->refusal) {
-        ck_assert_msg(status == 400 && strcmp(text_at(answer, "__type"), step->refusal) == 0,
+        ck_assert_msg(status == status_of_refusal(step->refusal) &&
+                          strcmp(text_at(answer, "__type"), step->refusal) == 0,
                       "%s %s: %d %s %s", step->operation, step->body, status,
                       text_at(answer, "__type"), text_at(answer, "message"));
         ck_assert_msg(!step->value || strstr(text_at(answer, "message"), step->value), "%s %s: %s",

@@ -277,7 +277,7 @@ TEST(there_is_a_default_vpc)
     ck_assert_says(400, "DescribeVpcAttribute&Attribute=x&VpcId=" VPC_ID, "InvalidParameterValue");
     ck_assert_says(400, "DescribeVpcs&NextToken=x", "The token is invalid.");
     ck_assert_says(400, "DescribeVpcs&Filter.1.Value.1=x", "The filter '' is invalid");
-    ck_assert_says(400, "DescribeVpcs&DryRun=true", "<Code>DryRunOperation</Code>");
+    ck_assert_says(412, "DescribeVpcs&DryRun=true", "<Code>DryRunOperation</Code>");
 }
 
 TEST(each_zone_has_a_subnet)
@@ -702,10 +702,11 @@ TEST(every_filter_has_a_member)
 TEST(a_dry_run_changes_nothing)
 {
     make_vpc();
-    refuses("DeleteSubnet&SubnetId=$subnet&DryRun=true", "<Code>DryRunOperation</Code>");
+    ck_assert_says(412, with_ids("DeleteSubnet&SubnetId=$subnet&DryRun=true"),
+                   "<Code>DryRunOperation</Code>");
     does("DescribeSubnets&SubnetId.1=$subnet");
     refuses("DeleteVpc&VpcId=$vpc&DryRun=true", "DependencyViolation");
-    refuses("DescribeAvailabilityZones&DryRun=true", "DryRunOperation");
+    ck_assert_says(412, "DescribeAvailabilityZones&DryRun=true", "DryRunOperation");
 }
 
 TEST(a_client_token_makes_one_resource)

@@ -155,7 +155,7 @@ static const struct {
 } listings[] = {
     {"GetParametersByPath", "{\"Path\":\"/p\"}", "ab"},
     {"GetParametersByPath", "{\"Path\":\"/p/\",\"Recursive\":true}", "abc"},
-    {"GetParametersByPath", "{\"Path\":\"/\"}", ""},
+    {"GetParametersByPath", "{\"Path\":\"/\"}", "d"},
     {"GetParametersByPath", "{\"Path\":\"/p\",\"MaxResults\":1}", "a+"},
     {"DescribeParameters", "{}", "abcd"},
     {"DescribeParameters",

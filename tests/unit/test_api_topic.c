@@ -90,8 +90,8 @@ TEST(a_topic_is_made_once_and_keeps_what_it_was_given)
         {"ListTopics", 200, TOPIC},
         {"DeleteTopic&TopicArn=" TOPIC, 200, "DeleteTopicResponse"},
         {"DeleteTopic&TopicArn=" TOPIC, 200, "DeleteTopicResponse"},
-        {"GetTopicAttributes&TopicArn=" TOPIC, 400, "<Code>NotFound</Code>"},
-        {"ListTagsForResource&ResourceArn=" TOPIC, 400, "<Code>ResourceNotFound</Code>"},
+        {"GetTopicAttributes&TopicArn=" TOPIC, 404, "<Code>NotFound</Code>"},
+        {"ListTagsForResource&ResourceArn=" TOPIC, 404, "<Code>ResourceNotFound</Code>"},
         {"ListTopics", 200, "!" TOPIC},
     };
 
@@ -138,7 +138,7 @@ TEST(what_cais_does_without_is_refused_by_name)
          "&MessageAttributes.entry.1.Value.StringValue=x",
          400, "Could not cast"},
         {"Publish&PhoneNumber=123&Message=a", 400, "PhoneNumber"},
-        {"Publish&TopicArn=" TOPIC "x&Message=a", 400, "Topic does not exist"},
+        {"Publish&TopicArn=" TOPIC "x&Message=a", 404, "Topic does not exist"},
         {"PublishBatch&TopicArn=" TOPIC "&PublishBatchRequestEntries.member.1.Id=a"
          "&PublishBatchRequestEntries.member.1.Message=x&PublishBatchRequestEntries.member.2.Id=a"
          "&PublishBatchRequestEntries.member.2.Message=y",
@@ -261,7 +261,7 @@ TEST(an_endpoint_is_asked_and_confirms_by_a_link)
     check_step("ListSubscriptionsByTopic&TopicArn=" TOPIC, "", arn);
     take_step(&(struct step){"Publish&TopicArn=" TOPIC "&Message=a", 200, "<MessageId>"});
     ck_assert_uint_eq(messages_waiting(), 3);
-    ck_assert_int_eq(follow("DeleteTopic", "TopicArn=" TOPIC), 400); /* Only these two are open. */
+    ck_assert_int_eq(follow("DeleteTopic", "TopicArn=" TOPIC), 403); /* Only these two are open. */
 }
 
 TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
@@ -277,7 +277,7 @@ TEST(who_said_so_ends_a_subscription_with_a_signature_alone)
         "ConfirmSubscription&TopicArn=" TOPIC "&AuthenticateOnUnsubscribe=true&Token=", token, arn);
     check_step("GetSubscriptionAttributes&SubscriptionArn=", arn,
                ENTRY("ConfirmationWasAuthenticated", "true"));
-    ck_assert_int_eq(follow("Unsubscribe", link), 400);
+    ck_assert_int_eq(follow("Unsubscribe", link), 403);
     check_step("Unsubscribe&SubscriptionArn=", arn, "UnsubscribeResponse");
     check_step("Unsubscribe&SubscriptionArn=", arn, "UnsubscribeResponse");
     take_step(&(struct step){"ListSubscriptions", 200, "!a@example.com"});

@@ -143,7 +143,7 @@ static int put_tags(struct apply *a, State__Scaling *scaling, Ecs__MapEntry *con
 
         tag.key = tags[i]->key;
         tag.value = tags[i]->value;
-        r = tags_put(a, &list, &one, 1);
+        r = tags_put_or(a, "TooManyTagsException", &list, &one, 1);
     }
     return out_up(r);
 }

@@ -43,11 +43,22 @@ static uint64_t new_seq(const struct apply *a)
     return (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
+/* instance_id may be "". Older managers cannot read ids with details, and programs take the id of a
+ * new namespace from that of its operation. */
 static int answer_operation(struct apply *a, ProtobufCMessage *response,
-                            enum discovery_operation operation, uint64_t seq)
+                            enum discovery_operation operation, uint64_t seq,
+                            const char *instance_id)
 {
-    scope(text_free) char *id = discovery_operation_id(operation, seq);
+    enum { LEVEL_OPERATION_DETAILS = 3 };
+    scope(text_free) char *id = NULL;
+    uint32_t level;
+    bool is_plain;
+    int r = apply_level(a, &level);
 
+    if (r < 0)
+        return err_up(r);
+    is_plain = level < LEVEL_OPERATION_DETAILS || operation == DISCOVERY_CREATE_NAMESPACE;
+    id = discovery_operation_id(operation, seq, is_plain ? 0 : a->now_ms, instance_id);
     message_member(response, char *, response->descriptor->fields[0].offset) = id;
     apply_answer(a, response);
     return 0;
@@ -110,7 +121,7 @@ static int meet_namespace(struct apply *a, const State__Namespace *known,
         strcmp(asked->creator, known->creator_request_id) != 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_NAMESPACE_ALREADY_EXISTS,
                             "There is a namespace %.253s already.", known->name);
-    return answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, known->seq);
+    return answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, known->seq, "");
 }
 
 /* Add a namespace whose name is free. Gives *out. */
@@ -165,8 +176,9 @@ static int create_namespace(struct apply *a, const struct namespace_asked *asked
     if (r <= 0)
         return r < 0 ? err_up(r) : out_up(meet_namespace(a, record, asked));
     r = add_namespace(a, asked, &record);
-    return r != 0 ? out_up(r)
-                  : answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, record->seq);
+    return r != 0
+               ? out_up(r)
+               : answer_operation(a, asked->response, DISCOVERY_CREATE_NAMESPACE, record->seq, "");
 }
 
 static int create_http(struct apply *a, const Discovery__CreateHttpNamespaceRequest *request)
@@ -230,8 +242,8 @@ static int update_namespace(struct apply *a, const char *id,
     if (change && change->description)
         text_set(&record->description, change->description);
     record->ttl_s = soa_ttl(change ? change->properties : NULL, record->ttl_s);
-    answer_operation(a, response, DISCOVERY_UPDATE_NAMESPACE, record->seq);
-    return err_up(table_put_namespace(a->txn, record));
+    r = answer_operation(a, response, DISCOVERY_UPDATE_NAMESPACE, record->seq, "");
+    return err_up(r < 0 ? r : table_put_namespace(a->txn, record));
 }
 
 static int update_http(struct apply *a, const Discovery__UpdateHttpNamespaceRequest *request)
@@ -261,8 +273,9 @@ static int delete_namespace(struct apply *a, const Discovery__DeleteNamespaceReq
     if (record->service_count > 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_IN_USE,
                             "The namespace %.253s has services: delete them first.", record->name);
-    answer_operation(a, &response.base, DISCOVERY_DELETE_NAMESPACE, record->seq);
-    r = table_del_namespace(a->txn, record);
+    r = answer_operation(a, &response.base, DISCOVERY_DELETE_NAMESPACE, record->seq, "");
+    if (r == 0)
+        r = table_del_namespace(a->txn, record);
     return err_up(r < 0 ? r : map_note_layout(a));
 }
 
@@ -386,7 +399,7 @@ static int update_service(struct apply *a, const Discovery__UpdateServiceRequest
         change_dns(record, change->dns_config);
     r = put_registry(a, record);
     return r != 0 ? out_up(r)
-                  : answer_operation(a, &response.base, DISCOVERY_UPDATE_SERVICE, record->seq);
+                  : answer_operation(a, &response.base, DISCOVERY_UPDATE_SERVICE, record->seq, "");
 }
 
 static int delete_service(struct apply *a, const Discovery__DeleteServiceRequest *request)
@@ -476,7 +489,8 @@ static int register_instance(struct apply *a, const Discovery__RegisterInstanceR
     forget_health(record, request->instance_id);
     r = put_registry(a, record);
     return r != 0 ? out_up(r)
-                  : answer_operation(a, &response.base, DISCOVERY_REGISTER_INSTANCE, record->seq);
+                  : answer_operation(a, &response.base, DISCOVERY_REGISTER_INSTANCE, record->seq,
+                                     request->instance_id);
 }
 
 static int deregister_instance(struct apply *a, const Discovery__DeregisterInstanceRequest *request)
@@ -498,8 +512,9 @@ static int deregister_instance(struct apply *a, const Discovery__DeregisterInsta
     record->n_instances--;
     memmove(record->instances + at, record->instances + at + 1,
             (record->n_instances - at) * sizeof *record->instances);
-    answer_operation(a, &response.base, DISCOVERY_DEREGISTER_INSTANCE, record->seq);
-    return err_up(table_put_registry(a->txn, record));
+    r = answer_operation(a, &response.base, DISCOVERY_DEREGISTER_INSTANCE, record->seq,
+                         request->instance_id);
+    return err_up(r < 0 ? r : table_put_registry(a->txn, record));
 }
 
 /* For instances that were registered by hand: the health of tasks is that of their containers. */
@@ -545,7 +560,7 @@ static int retag(struct apply *a, const struct tag_list *list, Secrets__Tag *con
 {
     for (size_t i = 0; i < drop_count; i++)
         tags_drop(list, drop[i]);
-    return out_up(tags_put(a, list, put, put_count));
+    return out_up(tags_put_or(a, "TooManyTagsException", list, put, put_count));
 }
 
 static int change_tags(struct apply *a, const char *arn, Secrets__Tag *const *put, size_t put_count,

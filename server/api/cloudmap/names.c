@@ -8,6 +8,7 @@
 #include "proto/arn/arn.h"
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
+#include "server/api/render.h"
 
 enum {
     LABEL_MOST = 63,
@@ -68,36 +69,58 @@ static const struct {
     [DISCOVERY_DEREGISTER_INSTANCE] = {"deregister-", "DEREGISTER_INSTANCE", DISCOVERY_SERVICE},
 };
 
-char *discovery_operation_id(enum discovery_operation operation, uint64_t seq)
+/* "register-srv-ID", then perhaps ".TIME" and ".INSTANCE". */
+char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, uint64_t at_ms,
+                             const char *instance_id)
 {
-    return mem_format("%s%s%0*" PRIx64, operations[operation].id,
-                      kinds[operations[operation].of].id, DIGITS, seq);
+    scope(text_free) char *id = discovery_id(operations[operation].of, seq);
+
+    if (at_ms == 0)
+        return mem_format("%s%s", operations[operation].id, id);
+    return mem_format("%s%s.%" PRIu64 "%s%s", operations[operation].id, id, at_ms,
+                      *instance_id ? "." : "", instance_id);
+}
+
+/* Takes value. */
+static void add_target(Discovery__Operation *operation, const char *key, char *value)
+{
+    Ecs__MapEntry *target = mem_new(Ecs__MapEntry);
+
+    ecs__map_entry__init(target);
+    target->key = mem_string(key);
+    target->value = value;
+    ADD(operation, targets, target);
 }
 
 static Discovery__Operation *operation_new(const char *id, const char *type, enum discovery_kind of,
                                            uint64_t seq)
 {
     Discovery__Operation *operation = mem_new(Discovery__Operation);
-    Ecs__MapEntry *target = mem_new(Ecs__MapEntry);
+    const char *details = strchr(id, '.');
+    char *rest = NULL;
+    uint64_t at_ms = details ? strtoull(details + 1, &rest, 10) : 0;
 
-    ecs__map_entry__init(target);
-    target->key = mem_string(of == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE");
-    target->value = discovery_id(of, seq);
     discovery__operation__init(operation);
     operation->id = mem_string(id);
     operation->type = mem_string(type);
     operation->status = mem_string("SUCCESS");
-    operation->targets = mem_new_array(Ecs__MapEntry *, 1);
-    operation->targets[operation->n_targets++] = target;
+    SET_TIME(operation, create_date, at_ms);
+    SET_TIME(operation, update_date, at_ms);
+    add_target(operation, of == DISCOVERY_NAMESPACE ? "NAMESPACE" : "SERVICE",
+               discovery_id(of, seq));
+    if (rest && *rest == '.')
+        add_target(operation, "INSTANCE", mem_string(rest + 1));
     return operation;
 }
 
 Discovery__Operation *discovery_operation(const char *id)
 {
-    for (size_t i = 0; id && i < DISCOVERY_OPERATIONS; i++) {
+    scope(text_free) char *head = id ? mem_format("%.*s", (int)strcspn(id, "."), id) : NULL;
+
+    for (size_t i = 0; head && i < DISCOVERY_OPERATIONS; i++) {
         size_t len = strlen(operations[i].id);
-        uint64_t seq = strncmp(id, operations[i].id, len) == 0
-                           ? discovery_parse_id(id + len, operations[i].of)
+        uint64_t seq = strncmp(head, operations[i].id, len) == 0
+                           ? discovery_parse_id(head + len, operations[i].of)
                            : 0;
 
         if (seq != 0)

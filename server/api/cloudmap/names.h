@@ -41,8 +41,10 @@ enum discovery_operation {
     DISCOVERY_OPERATIONS,
 };
 
-/* Gives. seq: of the namespace or service that was changed. */
-char *discovery_operation_id(enum discovery_operation operation, uint64_t seq);
+/* Gives. seq: of the namespace or service that was changed. instance_id may be "". With at_ms 0 the
+ * id has neither the time nor the instance. */
+char *discovery_operation_id(enum discovery_operation operation, uint64_t seq, uint64_t at_ms,
+                             const char *instance_id);
 /* GetOperation's answer; NULL: there is no operation of this id. Gives. */
 Discovery__Operation *discovery_operation(const char *id);
 

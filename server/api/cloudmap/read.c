@@ -9,6 +9,7 @@
 #include "server/api/cloudmap/tables.h"
 #include "server/api/page.h"
 #include "server/api/render.h"
+#include "storage/log.h"
 
 enum {
     PAGE = 100, /* Unless the request says otherwise, as the next. */
@@ -244,31 +245,76 @@ int render_get_instance(struct render *render)
                                               "There is no instance %.64s.", request->instance_id);
 }
 
-/* Instances come and go between two pages, so a token counts how many were shown. */
+static int by_id(const void *one, const void *other)
+{
+    return strcmp(((const struct endpoint *)one)->instance->id,
+                  ((const struct endpoint *)other)->instance->id);
+}
+
+/* A page of a service's instances. They come and go between two pages, so a listing of several
+ * pages is in the order of their ids, and a token has the first id of its page. */
+struct instance_page {
+    const char *listing;
+    size_t max;
+    struct endpoints endpoints;
+    size_t first; /* The index at which it begins. */
+};
+
+static void instance_page_fini_scoped(struct instance_page *page)
+{
+    endpoints_fini(&page->endpoints);
+}
+
+static int instance_page_read(struct instance_page *page, struct render *render,
+                              const char *service_id, const char *token)
+{
+    scope(registry_record_free) State__Registry *record = NULL;
+    struct endpoints *all = &page->endpoints;
+    char from[PAGE_POSITION_MAX + 1] = "";
+    size_t len;
+    int r;
+
+    if (token && page_position(page->listing, token, (uint8_t *)from, &len) == PAGE_BAD_TOKEN)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+                             "NextToken is none of this listing.");
+    r = find_registry(render, service_id, &record);
+    if (r == 0)
+        r = endpoints_read(render->txn, render->settings, record, all);
+    if (r != 0 || all->count == 0 || (!token && all->count <= page->max))
+        return render_up(r);
+    qsort(all->items, all->count, sizeof *all->items, by_id);
+    while (page->first < all->count && strcmp(all->items[page->first].instance->id, from) < 0)
+        page->first++;
+    return 0;
+}
+
+/* The token of the page that begins with this endpoint. Gives. */
+static char *instance_page_token(const struct instance_page *page, const struct endpoint *first)
+{
+    const char *id = first->instance->id;
+
+    return page_token(page->listing, (struct bytes){id, strnlen(id, PAGE_POSITION_MAX)});
+}
+
 int render_list_instances(struct render *render)
 {
     const Discovery__ListInstancesRequest *request = render->request;
     Discovery__ListInstancesResponse *response = render->response;
-    scope(registry_record_free) State__Registry *record = NULL;
-    scope(endpoints_fini) struct endpoints endpoints = {0};
-    struct page page;
-    int r = page_begin(&page, render, "ListInstances", request->next_token,
-                       request->has_max_results, request->max_results);
+    scope(instance_page_fini) struct instance_page page = {
+        .listing = "ListInstances",
+        .max = request->has_max_results ? (size_t)request->max_results : (size_t)PAGE};
+    int r = instance_page_read(&page, render, request->service_id, request->next_token);
 
-    if (r == 0)
-        r = find_registry(render, request->service_id, &record);
-    if (r == 0)
-        r = endpoints_read(render->txn, render->settings, record, &endpoints);
-    if (r != 0)
-        return render_up(r);
-    for (size_t i = page.last; i < endpoints.count && !page.more; i++)
-        if (page_take(&page, i + 1, true)) {
-            leave_out(&endpoints.items[i].instance->creator_request_id);
-            ADD(response, instances, steal(endpoints.items[i].instance));
-        }
-    if (page.more)
-        response->next_token = page_token_seq("ListInstances", page.last);
-    return 0;
+    for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
+        struct endpoint *endpoint = &page.endpoints.items[i];
+
+        leave_out(&endpoint->instance->creator_request_id);
+        if (response->n_instances < page.max)
+            ADD(response, instances, steal(endpoint->instance));
+        else
+            response->next_token = instance_page_token(&page, endpoint);
+    }
+    return render_up(r);
 }
 
 /* ---- GetInstancesHealthStatus */
@@ -295,27 +341,25 @@ int render_get_instances_health_status(struct render *render)
 {
     const Discovery__GetInstancesHealthStatusRequest *request = render->request;
     Discovery__GetInstancesHealthStatusResponse *response = render->response;
-    scope(registry_record_free) State__Registry *record = NULL;
-    scope(endpoints_fini) struct endpoints endpoints = {0};
-    struct page page;
-    int r = page_begin(&page, render, "GetInstancesHealthStatus", request->next_token,
-                       request->has_max_results, request->max_results);
+    scope(instance_page_fini) struct instance_page page = {
+        .listing = "GetInstancesHealthStatus",
+        .max = request->has_max_results ? (size_t)request->max_results : (size_t)PAGE};
+    int r = instance_page_read(&page, render, request->service_id, request->next_token);
 
-    if (r == 0)
-        r = find_registry(render, request->service_id, &record);
-    if (r == 0)
-        r = endpoints_read(render->txn, render->settings, record, &endpoints);
-    if (r != 0)
-        return render_up(r);
-    for (size_t i = page.last; i < endpoints.count && !page.more; i++)
-        if (page_take(&page, i + 1, is_asked(request, endpoints.items[i].instance->id)))
-            ADD(response, status, health_of(&endpoints.items[i]));
-    if (response->n_status == 0 && request->n_instances > 0)
+    for (size_t i = page.first; i < page.endpoints.count && !response->next_token; i++) {
+        const struct endpoint *endpoint = &page.endpoints.items[i];
+
+        if (!is_asked(request, endpoint->instance->id))
+            continue;
+        if (response->n_status < page.max)
+            ADD(response, status, health_of(endpoint));
+        else
+            response->next_token = instance_page_token(&page, endpoint);
+    }
+    if (r == 0 && response->n_status == 0 && request->n_instances > 0)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INSTANCE_NOT_FOUND,
                              "There is no instance %.64s.", request->instances[0]);
-    if (page.more)
-        response->next_token = page_token_seq("GetInstancesHealthStatus", page.last);
-    return 0;
+    return render_up(r);
 }
 
 /* ---- DiscoverInstances */
@@ -388,6 +432,8 @@ static void choose(Discovery__DiscoverInstancesResponse *response,
 int render_discover_instances(struct render *render)
 {
     const Discovery__DiscoverInstancesRequest *request = render->request;
+    Discovery__DiscoverInstancesResponse *response = render->response;
+    struct log_applied applied = {0};
     scope(namespace_record_free) State__Namespace *within = NULL;
     scope(registry_record_free) State__Registry *record = NULL;
     scope(endpoints_fini) struct endpoints endpoints = {0};
@@ -405,11 +451,29 @@ int render_discover_instances(struct render *render)
     if (r == 0)
         r = endpoints_read(render->txn, render->settings, record, &endpoints);
     if (r == 0)
-        choose(render->response, request, &endpoints, within, record);
-    return err_up(r);
+        r = log_applied_get(render->txn, &applied);
+    if (r < 0)
+        return err_up(r);
+    choose(response, request, &endpoints, within, record);
+    SET(response, instances_revision, (int64_t)applied.index); /* It grows with any change. */
+    return 0;
 }
 
 /* ---- GetOperation, ListTagsForResource */
+
+/* The id of a namespace's creation has no time: that is in its record. */
+static int date_creation(struct txn *txn, Discovery__Operation *operation)
+{
+    scope(namespace_record_free) State__Namespace *record = NULL;
+    uint64_t seq = discovery_parse_id(operation->targets[0]->value, DISCOVERY_NAMESPACE);
+    int r = table_namespace(txn, seq, &record);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    SET_TIME(operation, create_date, record->created_ms);
+    SET_TIME(operation, update_date, record->created_ms);
+    return 0;
+}
 
 int render_get_operation(struct render *render)
 {
@@ -417,10 +481,12 @@ int render_get_operation(struct render *render)
     Discovery__GetOperationResponse *response = render->response;
 
     response->operation = discovery_operation(request->operation_id);
-    return response->operation
-               ? 0
-               : render_refuse(render, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_FOUND,
-                               "There is no operation %.64s.", request->operation_id);
+    if (!response->operation)
+        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_OPERATION_NOT_FOUND,
+                             "There is no operation %.64s.", request->operation_id);
+    if (strcmp(response->operation->type, "CREATE_NAMESPACE") == 0)
+        return err_up(date_creation(render->txn, response->operation));
+    return 0;
 }
 
 int render_list_tags_of_found(struct render *render)

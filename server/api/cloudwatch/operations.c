@@ -82,6 +82,11 @@ static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalServiceFault"},
 };
 
+static const struct error_status statuses[] = {
+    {"ResourceNotFound", 404},
+    {"ResourceNotFoundException", 404},
+};
+
 static const struct query_error query_errors[] = {
     {"InvalidParameterValueException", "InvalidParameterValue"},
     {"InvalidParameterCombinationException", "InvalidParameterCombination"},
@@ -111,6 +116,8 @@ const struct api_definition cloudwatch_api = {
     .operation_count = sizeof operations / sizeof *operations,
     .errors = errors,
     .error_count = sizeof errors / sizeof *errors,
+    .statuses = statuses,
+    .status_count = sizeof statuses / sizeof *statuses,
     .query_errors = query_errors,
     .query_error_count = sizeof query_errors / sizeof *query_errors,
     .commands = commands,

@@ -58,6 +58,12 @@ static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalError"},
 };
 
+static const struct error_status statuses[] = {
+    {"RequestExpired", 400},
+    {"AuthFailure", 401},
+    {"DryRunOperation", 412},
+};
+
 const struct api_definition ec2_api = {
     .service = "ec2",
     .protocol = API_EC2,
@@ -68,6 +74,8 @@ const struct api_definition ec2_api = {
     .operation_count = sizeof operations / sizeof *operations,
     .errors = errors,
     .error_count = sizeof errors / sizeof *errors,
+    .statuses = statuses,
+    .status_count = sizeof statuses / sizeof *statuses,
     .commands = commands,
     .command_count = sizeof commands / sizeof *commands,
     .records = records,

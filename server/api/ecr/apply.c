@@ -132,8 +132,9 @@ static int tag(struct apply *a, const Ecr__TagResourceRequest *request)
     int r = find(a, NULL, repository_of_arn(request->resource_arn), &record);
 
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_put_or(a, "TooManyTagsException",
+                        &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
+                        request->n_tags);
     if (r != 0)
         return out_up(r);
     apply_answer(a, &response.base);

@@ -16,7 +16,7 @@ static int retag(struct apply *a, const struct tag_list *list, const struct tagg
 {
     for (size_t i = 0; i < tagging->drop_count; i++)
         tags_drop(list, tagging->drop[i]);
-    return out_up(tags_put(a, list, tagging->put, tagging->put_count));
+    return out_up(tags_put_or(a, "TooManyTags", list, tagging->put, tagging->put_count));
 }
 
 #define TAGS_OF(record) (&(struct tag_list){&(record)->spec->tags, &(record)->spec->n_tags})

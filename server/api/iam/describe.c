@@ -81,6 +81,8 @@ static Iam__Policy *policy_new(const char *name, const char *path, const char *d
     policy->path = mem_string(path);
     policy->description = *description ? mem_string(description) : NULL;
     SET(policy, is_attachable, true);
+    SET(policy, attachment_count, 0);
+    SET(policy, permissions_boundary_usage_count, 0);
     return policy;
 }
 

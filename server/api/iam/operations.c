@@ -131,6 +131,13 @@ static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "ServiceFailure"},
 };
 
+static const struct error_status statuses[] = {
+    {"NoSuchEntity", 404},
+    {"EntityAlreadyExists", 409},
+    {"DeleteConflict", 409},
+    {"LimitExceeded", 409},
+};
+
 static const struct query_error query_errors[] = {
     {"ValidationException", "ValidationError"},
     {"ThrottlingException", "Throttling"},
@@ -156,6 +163,8 @@ const struct api_definition identity_api = {
     .operation_count = sizeof operations / sizeof *operations,
     .errors = errors,
     .error_count = sizeof errors / sizeof *errors,
+    .statuses = statuses,
+    .status_count = sizeof statuses / sizeof *statuses,
     .query_errors = query_errors,
     .query_error_count = sizeof query_errors / sizeof *query_errors,
     .commands = commands,

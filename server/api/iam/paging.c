@@ -51,6 +51,11 @@ bool iam_page_takes(struct iam_page *page, const char *key)
     return true;
 }
 
+bool iam_page_shows(struct iam_page *page, const char *key)
+{
+    return strcmp(key, page->after) > 0 && iam_page_takes(page, key);
+}
+
 void iam_page_range(struct iam_page *page, size_t count, size_t *out_from, size_t *out_to)
 {
     size_t from = strtoul(page->after, NULL, 10);

@@ -21,5 +21,9 @@ void iam_page_end(struct iam_page *page);
 /* Is there room for another? Then it counts as shown, and `key` says where the next page begins. */
 bool iam_page_takes(struct iam_page *page, const char *key);
 
-/* Which items of a record's own list are on the page: those from *out_from to before *out_to. */
+/* The same for a record's own list, whose items are offered in the order of their keys: false also
+ * for those of the pages before. So items may be deleted between two pages. */
+bool iam_page_shows(struct iam_page *page, const char *key);
+
+/* Which items of a list that never changes are on the page: from *out_from to before *out_to. */
 void iam_page_range(struct iam_page *page, size_t count, size_t *out_from, size_t *out_to);

@@ -35,6 +35,7 @@ static Iam__User *operator_new(const struct render *render)
     Iam__User *user = mem_new(Iam__User);
 
     iam__user__init(user);
+    SET(user, create_date, 0); /* Not known, but clients require it. */
     user->user_id = mem_string(*caller->key ? caller->key : account);
     user->arn = *caller->key ? mem_format("arn:aws:iam::%s:user/%s", account, caller->name)
                              : mem_format("arn:aws:iam::%s:root", account);
@@ -65,9 +66,12 @@ int render_get_role(struct render *render)
     scope(identity_record_free) State__Identity *record = NULL;
     int r = read_identity(render, &record);
 
-    if (r == 0)
-        response->role = describe_role(render->settings, record);
-    return render_up(r);
+    if (r != 0)
+        return render_up(r);
+    response->role = describe_role(render->settings, record);
+    response->role->role_last_used =
+        (Iam__RoleLastUsed *)message_new(&iam__role_last_used__descriptor);
+    return 0;
 }
 
 /* ---- many, in the order of their names */
@@ -145,23 +149,29 @@ int render_get_group(struct render *render)
     return render_up(list_kind(render, STATE__IDENTITY_KIND__IDENTITY_USER, record->name));
 }
 
+static int by_text(const void *one, const void *other)
+{
+    return strcmp(*(char *const *)one, *(char *const *)other);
+}
+
 int render_list_groups_for_user(struct render *render)
 {
     scope(identity_record_free) State__Identity *user = NULL;
     struct iam_page page;
-    size_t from, to;
     int r = read_identity(render, &user);
 
     if (r == 0)
         r = iam_page_begin(&page, render);
     if (r != 0)
         return render_up(r);
-    iam_page_range(&page, user->n_groups, &from, &to);
-    for (; from < to; from++) {
+    if (user->n_groups > 0)
+        qsort(user->groups, user->n_groups, sizeof *user->groups, by_text);
+    for (size_t i = 0; i < user->n_groups; i++) {
         scope(identity_record_free) State__Identity *group = NULL;
 
-        r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[from],
-                           &group);
+        if (iam_page_shows(&page, user->groups[i]))
+            r = table_identity(render->txn, STATE__IDENTITY_KIND__IDENTITY_GROUP, user->groups[i],
+                               &group);
         if (r < 0)
             return err_up(r);
         if (group)
@@ -181,16 +191,15 @@ static int by_key(const void *one, const void *other)
 int render_tags(struct render *render, Secrets__Tag **tags, size_t count)
 {
     struct iam_page page;
-    size_t from, to;
     int r = iam_page_begin(&page, render);
 
     if (r != 0)
         return render_up(r);
     if (count > 0)
         qsort(tags, count, sizeof *tags, by_key);
-    iam_page_range(&page, count, &from, &to);
-    for (; from < to; from++)
-        iam_add(render->response, "tags", message_copy(&tags[from]->base));
+    for (size_t i = 0; i < count; i++)
+        if (iam_page_shows(&page, tags[i]->key))
+            iam_add(render->response, "tags", message_copy(&tags[i]->base));
     iam_page_end(&page);
     return 0;
 }

@@ -36,20 +36,27 @@ int render_inline_policy(struct render *render)
     return 0;
 }
 
+static int by_name(const void *one, const void *other)
+{
+    return strcmp((*(State__InlinePolicy *const *)one)->name,
+                  (*(State__InlinePolicy *const *)other)->name);
+}
+
 int render_inline_policies(struct render *render)
 {
     scope(identity_record_free) State__Identity *record = NULL;
     struct iam_page page;
-    size_t from, to;
     int r = read_identity(render, &record);
 
     if (r == 0)
         r = iam_page_begin(&page, render);
     if (r != 0)
         return render_up(r);
-    iam_page_range(&page, record->n_policies, &from, &to);
-    for (; from < to; from++)
-        iam_add(render->response, "policy_names", mem_string(record->policies[from]->name));
+    if (record->n_policies > 0)
+        qsort(record->policies, record->n_policies, sizeof *record->policies, by_name);
+    for (size_t i = 0; i < record->n_policies; i++)
+        if (iam_page_shows(&page, record->policies[i]->name))
+            iam_add(render->response, "policy_names", mem_string(record->policies[i]->name));
     iam_page_end(&page);
     return 0;
 }
@@ -63,24 +70,40 @@ static bool is_below(const char *arn, const char *prefix)
                        strncmp(parts.path, prefix, strlen(prefix)) == 0);
 }
 
+/* The policy's name and whose it is, which tell it from all others. An ARN may be too long for a
+ * marker. Gives. */
+static char *key_of(const char *arn)
+{
+    return mem_format("%s %.16s", strrchr(arn, '/') + 1, arn);
+}
+
+static int by_key(const void *one, const void *other)
+{
+    scope(text_free) char *first = key_of(*(char *const *)one);
+    scope(text_free) char *second = key_of(*(char *const *)other);
+
+    return strcmp(first, second);
+}
+
 int render_attached_policies(struct render *render)
 {
     const char *prefix = iam_text(render->request, "path_prefix");
     scope(identity_record_free) State__Identity *record = NULL;
     struct iam_page page;
-    size_t from, to;
     int r = read_identity(render, &record);
 
     if (r == 0)
         r = iam_page_begin(&page, render);
     if (r != 0)
         return render_up(r);
-    iam_page_range(&page, record->n_attached_policies, &from, &to);
-    for (; from < to; from++) {
-        const char *arn = record->attached_policies[from];
+    if (record->n_attached_policies > 0)
+        qsort(record->attached_policies, record->n_attached_policies, sizeof(char *), by_key);
+    for (size_t i = 0; i < record->n_attached_policies; i++) {
+        const char *arn = record->attached_policies[i];
+        scope(text_free) char *key = key_of(arn);
         Iam__AttachedPolicy *policy;
 
-        if (!is_below(arn, prefix))
+        if (!is_below(arn, prefix) || !iam_page_shows(&page, key))
             continue;
         policy = mem_new(Iam__AttachedPolicy);
         iam__attached_policy__init(policy);
@@ -197,7 +220,7 @@ int render_policy_versions(struct render *render)
 {
     scope(found_fini) struct found found = {0};
     struct iam_page page;
-    size_t from, to, count;
+    size_t count;
     int r = find_policy(render, &found);
 
     if (r == 0)
@@ -205,12 +228,15 @@ int render_policy_versions(struct render *render)
     if (r != 0)
         return render_up(r);
     count = found.aws ? 1 : found.record->n_versions;
-    iam_page_range(&page, count, &from, &to);
-    for (; from < to; from++) {
-        Iam__PolicyVersion *version =
-            found.aws ? aws_version(found.aws)
-                      : describe_version(found.record, found.record->versions[count - 1 - from]);
+    for (size_t i = count; i-- > 0;) {
+        uint32_t number = found.aws ? 1 : found.record->versions[i]->number;
+        scope(text_free) char *key = mem_format("%010u", UINT32_MAX - number);
+        Iam__PolicyVersion *version;
 
+        if (!iam_page_shows(&page, key))
+            continue;
+        version = found.aws ? aws_version(found.aws)
+                            : describe_version(found.record, found.record->versions[i]);
         message_set_text(&version->document, NULL);
         iam_add(render->response, "versions", version);
     }

@@ -1,8 +1,10 @@
 /* Requests of AWS Identity and Access Management (iam.proto). A member of one name has the same
  * form in all of them, so that one walk over a request's members checks any. */
 #include <ctype.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "proto/base/mem.h"
 #include "proto/codec/json_name.h"
@@ -135,9 +137,43 @@ static void check_document_of(struct check *check, const struct member *member,
                      member->name, member->most);
 }
 
+/* A member of a policy that is one value, or a list of them. NULL: there are no more. */
+static const json_t *item_of(const json_t *member, size_t index)
+{
+    if (json_is_array(member))
+        return json_array_get(member, index);
+    return index == 0 ? member : NULL;
+}
+
+static void check_trust_action(struct check *check, const char *action)
+{
+    static const char *const known[] = {
+        "sts:AssumeRole", "sts:AssumeRoleWithSAML", "sts:AssumeRoleWithWebIdentity",
+        "sts:SetContext", "sts:SetSourceIdentity",  "sts:TagSession",
+    };
+
+    if (!action || strpbrk(action, "*?"))
+        return;
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (strcasecmp(action, known[i]) == 0)
+            return;
+    check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY,
+                 "AssumeRole policy may only specify STS AssumeRole actions, not " QUOTED ".",
+                 action);
+}
+
+/* Actions are checked here, and not by the parser, which also reads what is stored. */
 static void check_trust(struct check *check, const struct member *member)
 {
+    const json_t *statement, *action;
+    json_t *document;
+
     check_document_of(check, member, POLICY_TRUST);
+    document = check->problem ? NULL : json_loads(member->text, 0, NULL);
+    for (size_t i = 0; (statement = item_of(json_object_get(document, "Statement"), i)); i++)
+        for (size_t j = 0; (action = item_of(json_object_get(statement, "Action"), j)); j++)
+            check_trust_action(check, json_string_value(action));
+    json_decref(document);
 }
 
 static void check_document(struct check *check, const struct member *member)
@@ -320,6 +356,21 @@ static void check_number(struct check *check, const ProtobufCMessage *request,
         check_range(check, "MaxSessionDuration", has, value, SESSION_LEAST_S, SESSION_MOST_S);
 }
 
+/* The keys of users and roles are not case sensitive; those of policies are. */
+static void check_iam_tags(struct check *check, const ProtobufCMessage *request)
+{
+    size_t count;
+    Secrets__Tag *const *tags = iam_tags(request, &count);
+
+    check_plain_tags(check, count, tags);
+    for (size_t i = 0; iam_subject(request).name && i < count && !check->problem; i++)
+        for (size_t other = 0; other < i; other++)
+            if (strcasecmp(tags[i]->key, tags[other]->key) == 0)
+                check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
+                             "Duplicate tag keys found. Please note that Tag keys are case "
+                             "insensitive.");
+}
+
 /* Its tags, or the keys of some. */
 static void check_list(struct check *check, const ProtobufCMessage *request,
                        const ProtobufCFieldDescriptor *field)
@@ -327,7 +378,7 @@ static void check_list(struct check *check, const ProtobufCMessage *request,
     size_t count = message_const_member(request, size_t, field->quantifier_offset);
 
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        check_plain_tags(check, count, iam_tags(request, &count));
+        check_iam_tags(check, request);
     else if (count == 0 || count > LIMIT_TAGS)
         check_valid(check, "TagKeys has 1 to %u items.", LIMIT_TAGS);
 }

@@ -11,14 +11,14 @@ enum { FIELDS_SHOWN = 1000 }; /* Of a message that is tested. */
 
 /* ---- DescribeMetricFilters */
 
-/* A position is the index of the next filter, in one byte, and its group's name: both names
- * together may be too long for a token. */
+/* A token is the page token of the next filter's group, a colon, and that filter's name: both names
+ * together may be too long for a position. */
 static const char listing[] = "DescribeMetricFilters";
 
 struct filters {
     struct render *render;
     size_t limit;
-    size_t from; /* The index at which the next group is begun. */
+    const char *from; /* The name at which the next group is begun. */
 };
 
 static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
@@ -33,13 +33,25 @@ static bool is_wanted(const Logs__DescribeMetricFiltersRequest *request,
                                      strcmp(to->metric_namespace, request->metric_namespace) == 0);
 }
 
-static char *token_of(const char *group, size_t index)
+static char *token_of(const char *group, const char *filter)
 {
-    scope(buffer_fini) struct buffer position = {0};
+    scope(text_free) char *head = page_token(listing, (struct bytes){group, strlen(group)});
 
-    *buffer_extend(&position, 1) = (uint8_t)index;
-    buffer_append_text(&position, group);
-    return page_token(listing, (struct bytes){position.base, position.len});
+    return mem_format("%s:%s", head, filter);
+}
+
+/* *out_filter is borrowed from the token. False: it is none. */
+static bool read_token(const char *token, char out_group[PAGE_POSITION_MAX],
+                       const char **out_filter)
+{
+    const char *colon = strchr(token, ':');
+    scope(text_free) char *head = mem_format("%.*s", colon ? (int)(colon - token) : 0, token);
+    size_t len;
+
+    if (!colon || page_position(listing, head, (uint8_t *)out_group, &len) != 0)
+        return false;
+    *out_filter = colon + 1;
+    return true;
 }
 
 static int list_group(void *context, const State__LogGroup *record)
@@ -47,13 +59,14 @@ static int list_group(void *context, const State__LogGroup *record)
     struct filters *page = context;
     Logs__DescribeMetricFiltersResponse *response = page->render->response;
 
-    for (size_t i = page->from; i < record->n_metric_filters; i++) {
+    for (size_t i = 0; i < record->n_metric_filters; i++) {
         Logs__MetricFilter *filter;
 
-        if (!is_wanted(page->render->request, record->metric_filters[i]))
+        if (strcmp(record->metric_filters[i]->filter_name, page->from) < 0 ||
+            !is_wanted(page->render->request, record->metric_filters[i]))
             continue;
         if (response->n_metric_filters == page->limit) {
-            response->next_token = token_of(record->name, i);
+            response->next_token = token_of(record->name, record->metric_filters[i]->filter_name);
             return WALK_STOP;
         }
         filter = (Logs__MetricFilter *)message_copy(&record->metric_filters[i]->base);
@@ -61,22 +74,21 @@ static int list_group(void *context, const State__LogGroup *record)
         SET(filter, apply_on_transformed_logs, false);
         ADD(response, metric_filters, filter);
     }
-    page->from = 0;
+    page->from = "";
     return WALK_ON;
 }
 
 int render_describe_metric_filters(struct render *render)
 {
     const Logs__DescribeMetricFiltersRequest *request = render->request;
-    struct filters page = {render, request->has_limit ? (size_t)request->limit : FILTERS_PAGE, 0};
+    struct filters page = {render, request->has_limit ? (size_t)request->limit : FILTERS_PAGE, ""};
     scope(log_group_record_free) State__LogGroup *record = NULL;
-    uint8_t position[PAGE_POSITION_MAX + 1] = {0};
-    const char *only = request->log_group_name, *first = only ? only : (char *)position + 1;
-    size_t len;
+    char group[PAGE_POSITION_MAX + 1] = "";
+    const char *only = request->log_group_name, *first = only ? only : group;
     int r;
 
     if (request->next_token && *request->next_token &&
-        page_position(listing, request->next_token, position, &len) != 0)
+        !read_token(request->next_token, group, &page.from))
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "The specified nextToken is invalid.");
     r = *first ? table_log_group(render->txn, first, &record) : TABLE_ABSENT;
@@ -85,7 +97,8 @@ int render_describe_metric_filters(struct render *render)
     if (only && !record)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                              "The specified log group does not exist.");
-    page.from = record ? position[0] : 0;
+    if (!record)
+        page.from = "";
     if (record && (list_group(&page, record) == WALK_STOP || only))
         return 0;
     return err_up(table_log_groups(render->txn, first, list_group, &page));

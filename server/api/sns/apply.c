@@ -172,8 +172,8 @@ static int tag(struct apply *a, const Sns__TagResourceRequest *request)
     int r = apply_find_topic(a, request->resource_arn, &topic);
 
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&topic->tags, &topic->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_put_or(a, "TagLimitExceeded", &(struct tag_list){&topic->tags, &topic->n_tags},
+                        request->tags, request->n_tags);
     if (r != 0)
         return out_up(r);
     apply_answer(a, &response.base);

@@ -56,6 +56,13 @@ static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_SERVER, "InternalError"},
 };
 
+static const struct error_status statuses[] = {
+    {"TopicLimitExceeded", 403},
+    {"SubscriptionLimitExceeded", 403},
+    {"NotFound", 404},
+    {"ResourceNotFound", 404},
+};
+
 static const struct query_error query_errors[] = {
     {"ThrottlingException", "Throttling"},
 };
@@ -82,6 +89,8 @@ const struct api_definition notification_api = {
     .operation_count = sizeof operations / sizeof *operations,
     .errors = errors,
     .error_count = sizeof errors / sizeof *errors,
+    .statuses = statuses,
+    .status_count = sizeof statuses / sizeof *statuses,
     .query_errors = query_errors,
     .query_error_count = sizeof query_errors / sizeof *query_errors,
     .commands = commands,

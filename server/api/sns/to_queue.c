@@ -58,16 +58,24 @@ static int send_raw(struct apply *a, const char *queue_arn, const char *topic,
                                                   .attribute_count = message->n_attributes}));
 }
 
-/* It has no signature and no link: managers would each make another. */
+/* Its signature and links are empty, since managers would each make others. Typed consumers require
+ * the members. */
 static int send_wrapped(struct apply *a, const char *queue_arn, const char *topic,
                         const State__TopicMessage *message, const char *text)
 {
-    const struct envelope envelope = {.type = "Notification",
-                                      .topic_arn = topic,
-                                      .subject = *message->subject ? message->subject : NULL,
-                                      .text = text};
+    enum { LEVEL_ALL_MEMBERS = 3 };
+    struct envelope envelope = {.type = "Notification",
+                                .topic_arn = topic,
+                                .subject = *message->subject ? message->subject : NULL,
+                                .text = text};
     scope(buffer_fini) struct buffer body = {0};
+    uint32_t level;
+    int r = apply_level(a, &level);
 
+    if (r < 0)
+        return err_up(r);
+    if (level >= LEVEL_ALL_MEMBERS)
+        envelope.signature = envelope.signer_url = envelope.unsubscribe_url = "";
     envelope_print(&envelope, message, &body);
     return err_up(
         send_to(a, queue_arn, topic, &(struct queue_sending){.body = buffer_text(&body)}));

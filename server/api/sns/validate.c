@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/codec/problem.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/sns.h"
 #include "proto/sns.pb-c.h"
@@ -240,6 +241,15 @@ void validate_publish(struct check *check, const void *message)
     check_content(check, &content);
 }
 
+/* Refuse a batch by an error of this name. */
+static void refuse_batch(struct check *check, const char *name, const char *text)
+{
+    if (check->problem)
+        return;
+    check->problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
+    message_set_text(&check->problem->name, mem_string(name));
+}
+
 static void check_batch_id(struct check *check, const Sns__PublishBatchRequest *request, size_t at)
 {
     const char *id = request->publish_batch_request_entries[at]->id;
@@ -247,11 +257,13 @@ static void check_batch_id(struct check *check, const Sns__PublishBatchRequest *
 
     if (len == 0 || len > BATCH_ID_CHARS ||
         strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != len)
-        check_invalid(check, "Id: an entry's has 1 to %d letters, digits, hyphens and underscores",
-                      BATCH_ID_CHARS);
+        refuse_batch(check, "InvalidBatchEntryId",
+                     "The Id of a batch entry in the batch request contains an impermissible "
+                     "character: it has 1 to 80 letters, digits, hyphens and underscores.");
     for (size_t i = 0; i < at && !check->problem; i++)
         if (strcmp(request->publish_batch_request_entries[i]->id, id) == 0)
-            check_invalid(check, "Two or more batch entries in the request have the same Id");
+            refuse_batch(check, "BatchEntryIdsNotDistinct",
+                         "Two or more batch entries in the request have the same Id.");
 }
 
 void validate_publish_batch(struct check *check, const void *message)
@@ -260,8 +272,11 @@ void validate_publish_batch(struct check *check, const void *message)
     size_t count = request->n_publish_batch_request_entries, bytes = 0;
 
     check_topic_arn(check, request->topic_arn);
-    if (count == 0 || count > LIMIT_PUBLISH_BATCH)
-        check_invalid(check, "A batch has 1 to %u entries", LIMIT_PUBLISH_BATCH);
+    if (count == 0)
+        refuse_batch(check, "EmptyBatchRequest", "The batch request doesn't contain any entries.");
+    if (count > LIMIT_PUBLISH_BATCH)
+        refuse_batch(check, "TooManyEntriesInBatchRequest",
+                     "The batch request contains more entries than permissible: 10.");
     for (size_t i = 0; i < count && !check->problem; i++) {
         const Sns__PublishBatchRequestEntry *entry = request->publish_batch_request_entries[i];
         const struct content content = {entry->message, entry->subject, entry->message_structure,
@@ -271,7 +286,8 @@ void validate_publish_batch(struct check *check, const void *message)
         bytes += check_content(check, &content);
     }
     if (bytes > LIMIT_TOPIC_MESSAGE_BYTES)
-        check_invalid(check, "The length of all the messages put together is more than the limit");
+        refuse_batch(check, "BatchRequestTooLong",
+                     "The length of all the messages put together is more than the limit.");
 }
 
 /* ---- tags */

@@ -178,21 +178,29 @@ Command__Problem *content_trace_header(Sqs__MessageAttribute *const *attributes,
 
 /* ---- the whole */
 
-static Command__Problem *fifo_problem(const State__Queue *queue,
-                                      const struct queue_sending *message)
+Command__Problem *content_fifo_problem(const State__Queue *queue,
+                                       const struct queue_sending *message)
 {
     if (!message->group_id)
         return queue_problem(SQS_MISSING, "The request must contain the parameter MessageGroupId.");
     if (message->has_delay && message->delay_s != 0)
         return queue_problem(SQS_INVALID_VALUE, "A message to a FIFO queue cannot have "
                                                 "DelaySeconds: set the queue's attribute.");
-    if (message->deduplication_id)
-        return content_id_problem("MessageDeduplicationId", message->deduplication_id);
-    if (!queue->deduplicates_content)
+    if (!message->deduplication_id && !queue->deduplicates_content)
         return queue_problem(SQS_INVALID_VALUE,
                              "The queue should either have ContentBasedDeduplication enabled or "
                              "MessageDeduplicationId provided explicitly.");
     return NULL;
+}
+
+static Command__Problem *fifo_problem(const State__Queue *queue,
+                                      const struct queue_sending *message)
+{
+    Command__Problem *problem = content_fifo_problem(queue, message);
+
+    if (problem || !message->deduplication_id)
+        return problem;
+    return content_id_problem("MessageDeduplicationId", message->deduplication_id);
 }
 
 static Command__Problem *order_problem(const State__Queue *queue,

@@ -17,6 +17,9 @@ size_t content_bytes(const char *body, Sqs__MessageAttribute *const *attributes,
 
 /* Does this queue take this message? NULL: yes. Gives why not, which never quotes its content. */
 Command__Problem *content_problem(const State__Queue *queue, const struct queue_sending *message);
+/* Only whether it has the members that a FIFO queue needs, and none that it forbids. */
+Command__Problem *content_fifo_problem(const State__Queue *queue,
+                                       const struct queue_sending *message);
 
 /* Of the system attributes that a sender may set there is only one. *out: its value, borrowed, or
  * NULL. Returns as content_problem(). */

@@ -208,6 +208,22 @@ int apply_send_message(struct apply *a, const void *message)
     return err_up(store_write(&store));
 }
 
+/* As in AWS, an entry that is no message for a FIFO queue refuses the whole batch. */
+static int check_fifo_batch(struct apply *a, const State__Queue *queue,
+                            const Sqs__SendMessageBatchRequest *request)
+{
+    enum { LEVEL_WHOLE_BATCH = 3 };
+    Command__Problem *problem = NULL;
+    uint32_t level;
+    int r = apply_level(a, &level);
+
+    if (r < 0 || level < LEVEL_WHOLE_BATCH)
+        return err_up(r);
+    for (size_t i = 0; i < request->n_entries && !problem; i++)
+        problem = content_fifo_problem(queue, &SENDING_OF(request->entries[i], NULL));
+    return problem ? queue_refuse(a, problem) : 0;
+}
+
 int apply_send_message_batch(struct apply *a, const void *message)
 {
     const Sqs__SendMessageBatchRequest *request = message;
@@ -217,6 +233,8 @@ int apply_send_message_batch(struct apply *a, const void *message)
     struct failures failures = {.count = 0};
     int r = apply_open_queue(a, request->queue_url, &store);
 
+    if (r == 0 && store.queue->fifo)
+        r = check_fifo_batch(a, store.queue, request);
     for (size_t i = 0; i < request->n_entries && r == 0; i++) {
         const Sqs__SendMessageBatchRequestEntry *entry = request->entries[i];
         struct sent sent = {0};

@@ -178,8 +178,9 @@ static int tag(struct apply *a, const Parameters__AddTagsToResourceRequest *requ
     int r = find(a, request->resource_id, &parameter);
 
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&parameter->tags, &parameter->n_tags}, request->tags,
-                     request->n_tags);
+        r = tags_put_or(a, "TooManyTagsError",
+                        &(struct tag_list){&parameter->tags, &parameter->n_tags}, request->tags,
+                        request->n_tags);
     if (r != 0)
         return out_up(r);
     apply_answer(a, &response.base);

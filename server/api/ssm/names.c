@@ -21,6 +21,13 @@ const char *parameter_path(const char *text)
     return resource && strncmp(resource, "parameter/", kind + 1) == 0 ? resource + kind : NULL;
 }
 
+char *parameter_other_name(const char *name)
+{
+    if (!*name || strchr(name + 1, '/'))
+        return NULL;
+    return *name == '/' ? mem_string(name + 1) : mem_format("/%s", name);
+}
+
 /* A name with a slash in it is a path, which begins with one and has no empty part. */
 bool parameter_name_is_valid(const char *name)
 {

@@ -17,6 +17,8 @@
 
 /* From this level on a parameter's former values are kept. */
 #define LEVEL_PARAMETER_HISTORY 2u
+/* From this level on "db" and "/db" name one parameter. */
+#define LEVEL_PARAMETER_SLASH   3u
 
 /* The parameter's ARN. Gives. */
 char *parameter_arn(const State__Settings *settings, const char *name);
@@ -24,6 +26,9 @@ char *parameter_arn(const State__Settings *settings, const char *name);
 /* The path, with its first slash, in the name or ARN of a parameter. Borrowed; NULL: the text is a
  * name without a path. What follows a colon is a selector, and not part of the name. */
 const char *parameter_path(const char *text);
+
+/* "/db" for "db", and "db" for "/db". Gives; NULL: the name has more levels, and one form only. */
+char *parameter_other_name(const char *name);
 
 bool parameter_name_is_valid(const char *name);
 

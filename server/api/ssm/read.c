@@ -217,6 +217,8 @@ static bool is_below(const char *name, const char *path, bool recursive)
     size_t len = strlen(path);
 
     len -= len > 0 && path[len - 1] == '/';
+    if (*name != '/') /* "db" is "/db". */
+        return len == 0;
     return strncmp(name, path, len) == 0 && name[len] == '/' &&
            (recursive || !strchr(name + len + 1, '/'));
 }
@@ -228,6 +230,14 @@ static bool fits(const char *text, const char *value, const char *option)
     if (strcmp(option, "Contains") == 0)
         return strstr(text, value) != NULL;
     return strcmp(text, value) == 0;
+}
+
+static bool name_fits(const char *name, const char *value, const char *option)
+{
+    scope(text_free) char *other = parameter_other_name(name);
+
+    return fits(name, value, option) ||
+           (other && strcmp(option, "Contains") != 0 && fits(other, value, option));
 }
 
 static const char *tag_of(const State__Parameter *parameter, const char *key)
@@ -247,7 +257,7 @@ static bool matches(const State__Parameter *parameter,
     if (strcmp(filter->key, "Path") == 0)
         return is_below(parameter->name, value, strcmp(option, "Recursive") == 0);
     if (strcmp(filter->key, "Name") == 0)
-        return fits(parameter->name, value, option);
+        return name_fits(parameter->name, value, option);
     if (strcmp(filter->key, "Type") == 0)
         return fits(parameter->type, value, option);
     tag = tag_of(parameter, filter->key + strlen("tag:"));

@@ -25,13 +25,29 @@ static int by_name(struct txn *txn, const char *name, State__Parameter **out)
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
+/* "/db" for "db", and the other way round. Below the level these are two parameters; where both
+ * were made then, each keeps its name. */
+static int by_other_name(struct txn *txn, const char *name, State__Parameter **out)
+{
+    scope(text_free) char *other = parameter_other_name(name);
+    State__Settings *settings;
+    uint32_t level;
+    int r = other ? table_settings(txn, &settings) : TABLE_ABSENT;
+
+    if (r != 0)
+        return r > 0 ? TABLE_ABSENT : err_up(r);
+    level = settings->level;
+    state__settings__free_unpacked(settings, NULL);
+    return level < LEVEL_PARAMETER_SLASH ? TABLE_ABSENT : by_name(txn, other, out);
+}
+
 int table_parameter(struct txn *txn, const char *text, State__Parameter **out)
 {
     const char *path = parameter_path(text);
     int r = by_name(txn, path ? path : text, out);
 
-    if (r > 0 && path)
-        r = by_name(txn, path + 1, out);
+    if (r > 0)
+        r = path ? by_name(txn, path + 1, out) : by_other_name(txn, text, out);
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 

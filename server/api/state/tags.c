@@ -34,3 +34,13 @@ int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                               "Tags can have at most %u items", LIMIT_TAGS);
 }
+
+int tags_put_or(struct apply *a, const char *error, const struct tag_list *list,
+                Secrets__Tag *const *more, size_t more_count)
+{
+    int r = tags_put(a, list, more, more_count);
+
+    if (r > 0)
+        text_set(&a->result->problem->name, error);
+    return out_up(r);
+}

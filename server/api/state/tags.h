@@ -14,6 +14,9 @@ struct tag_list {
  */
 int tags_put(struct apply *a, const struct tag_list *list, Secrets__Tag *const *more,
              size_t more_count);
+/* The same for an API that has an error of its own for too many tags, of this name. */
+int tags_put_or(struct apply *a, const char *error, const struct tag_list *list,
+                Secrets__Tag *const *more, size_t more_count);
 
 /* Remove the tag of this key, if there is one. */
 void tags_drop(const struct tag_list *list, const char *key);

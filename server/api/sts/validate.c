@@ -62,6 +62,9 @@ void validate_assume_role(struct check *check, const void *request)
 
     if (!asked->role_arn || !*asked->role_arn)
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION, "RoleArn is missing.");
+    else if (strncmp(asked->role_arn, "arn:", strlen("arn:")) != 0)
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION, QUOTED " is invalid",
+                     asked->role_arn);
     check_length(check, "RoleArn", asked->role_arn, ARN_CHARS);
     if (!is_session_name(asked->role_session_name))
         check_refuse(check, COMMAND__ERROR_CODE__ERROR_VALIDATION,

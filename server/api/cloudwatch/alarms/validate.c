@@ -1,4 +1,5 @@
 /* Requests about alarms (cloudwatch.proto). */
+#include <ctype.h>
 #include <jansson.h>
 #include <math.h>
 #include <string.h>
@@ -33,6 +34,15 @@ static void check_alarm_name(struct check *check, const char *member, const char
 {
     if (!name || !*name || strlen(name) > LIMIT_NAME_CHARS)
         check_valid(check, "%s has 1 to %u bytes.", member, LIMIT_NAME_CHARS);
+}
+
+/* Only when an alarm is put, so that older ones with such names can be deleted. */
+static void check_new_name(struct check *check, const char *name)
+{
+    check_alarm_name(check, "AlarmName", name);
+    for (; name && *name; name++)
+        if (iscntrl((unsigned char)*name))
+            check_valid(check, "AlarmName can't contain ASCII control characters.");
 }
 
 static void check_names(struct check *check, size_t count, char *const *names)
@@ -192,7 +202,7 @@ void validate_put_metric_alarm(struct check *check, const void *message)
 {
     const Cloudwatch__PutMetricAlarmRequest *request = message;
 
-    check_alarm_name(check, "AlarmName", request->alarm_name);
+    check_new_name(check, request->alarm_name);
     check_description(check, request->alarm_description);
     CHECK_ACTIONS(check, request, true);
     if (request->n_metrics > 0)
@@ -211,7 +221,7 @@ void validate_put_composite_alarm(struct check *check, const void *message)
     struct alarm_rule *rule = NULL;
     const char *why = "it is missing";
 
-    check_alarm_name(check, "AlarmName", request->alarm_name);
+    check_new_name(check, request->alarm_name);
     check_description(check, request->alarm_description);
     CHECK_ACTIONS(check, request, false);
     if (!request->alarm_rule || alarm_rule_parse(request->alarm_rule, &rule, &why) != 0)

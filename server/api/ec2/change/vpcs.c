@@ -304,6 +304,11 @@ int change_modify_subnet_attribute(struct ec2_change *c, const void *message)
 
     if (!subnet)
         return APPLY_REFUSED;
+    if (request->private_dns_hostname_type_on_launch &&
+        strcmp(request->private_dns_hostname_type_on_launch, "ip-name") != 0)
+        return change_refuse(c, "InvalidParameterValue",
+                             "PrivateDnsHostnameTypeOnLaunch is not supported by Cais, except for "
+                             "ip-name.");
     if (request->map_public_ip_on_launch)
         subnet->map_public_ip = request->map_public_ip_on_launch->value;
     if (request->assign_ipv6_address_on_creation)

@@ -68,6 +68,7 @@ static int32_t free_addresses(const Vpc__Resource *subnet)
 static void *subnet_view(struct inventory *inventory, const Vpc__Resource *subnet)
 {
     Ec2__Subnet *view = VIEW(inventory, subnet);
+    Ec2__PrivateDnsNameOptions *names = VIEW(inventory, private_dns_name_options);
 
     view->subnet_id = subnet->id;
     view->subnet_arn = inventory_arn(inventory, subnet->id);
@@ -80,6 +81,10 @@ static void *subnet_view(struct inventory *inventory, const Vpc__Resource *subne
     SET(view, default_for_az, resource_is_default(subnet));
     SET(view, map_public_ip_on_launch, subnet->map_public_ip);
     SET(view, assign_ipv6_address_on_creation, subnet->assign_ipv6);
+    view->private_dns_name_options_on_launch = names;
+    names->hostname_type = WORD("ip-name");
+    SET(names, enable_resource_name_dns_a_record, false);
+    SET(names, enable_resource_name_dns_aaaa_record, false);
     if (*subnet->ipv6_cidr)
         APPEND(inventory, view, ipv6_cidr_block_association_set,
                ipv6_view(inventory, subnet, "associated"));

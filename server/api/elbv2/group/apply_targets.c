@@ -5,6 +5,7 @@
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/state/zones.h"
 
 static uint32_t port_of(const State__TargetGroup *group, const Elbv2__TargetDescription *asked)
 {
@@ -51,6 +52,26 @@ static int check_target(struct apply *a, const State__TargetGroup *group, const 
                  : err_up(r);
 }
 
+/* A target's zone is "all", one of the region's, or one with a worker. *zones: those with workers,
+ * read when they are first needed. */
+static int check_zone(struct apply *a, const char *zone, struct zones *zones)
+{
+    enum { LEVEL_TARGET_ZONES = 3 };
+    const State__Settings *settings;
+    int r = apply_settings(a, &settings);
+
+    if (r < 0 || settings->level < LEVEL_TARGET_ZONES || !zone || !*zone || text_is(zone, "all") ||
+        strncmp(zone, settings->region, strlen(settings->region)) == 0)
+        return err_up(r);
+    if (zones->count == 0)
+        r = zones_read(a->txn, zones, NULL);
+    if (r < 0 || zones_have(zones, zone))
+        return err_up(r);
+    return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
+                        "The Availability Zone '%.64s' is not valid: give a zone's name, or all.",
+                        zone);
+}
+
 /* One that comes back has a new number, so that nodes do not take it for the one that drains. */
 static void add_target(State__TargetGroup *group, const Elbv2__TargetDescription *asked,
                        uint64_t worker_seq)
@@ -71,6 +92,7 @@ int change_register_targets(struct apply *a, const char *id,
                             const Elbv2__RegisterTargetsRequest *request)
 {
     scope(target_group_record_free) State__TargetGroup *group = NULL;
+    scope(zones_fini) struct zones zones = {0};
     int r = find_target_group(a, request->target_group_arn, &group);
 
     (void)id;
@@ -78,6 +100,8 @@ int change_register_targets(struct apply *a, const char *id,
         uint64_t worker_seq;
 
         r = check_target(a, group, request->targets[i]->id, &worker_seq);
+        if (r == 0)
+            r = check_zone(a, request->targets[i]->availability_zone, &zones);
         if (r == 0 && place_of(group, request->targets[i]) == group->n_targets)
             add_target(group, request->targets[i], worker_seq);
     }

@@ -1,5 +1,6 @@
 /* Users, groups and roles: they are made, changed and deleted. */
 #include <string.h>
+#include <strings.h>
 
 #include "server/api/iam/changes/apply.h"
 #include "server/api/iam/describe.h"
@@ -276,6 +277,28 @@ int change_trust(struct apply *a, const char *id, const void *request)
     return err_up(keep_identity(a, record));
 }
 
+/* Remove the tag of this key. From level 3 on its case does not count, as in IAM. */
+static int drop_tag(struct apply *a, State__Identity *record, const char *key)
+{
+    enum { LEVEL_TAGS_IGNORE_CASE = 3 };
+    uint32_t level;
+    size_t kept = 0;
+    int r = apply_level(a, &level);
+
+    if (r < 0 || !key)
+        return err_up(r);
+    for (size_t i = 0; i < record->n_tags; i++) {
+        Secrets__Tag *tag = record->tags[i];
+
+        if ((level >= LEVEL_TAGS_IGNORE_CASE ? strcasecmp : strcmp)(tag->key, key) == 0)
+            secrets__tag__free_unpacked(tag, NULL);
+        else
+            record->tags[kept++] = tag;
+    }
+    record->n_tags = kept;
+    return 0;
+}
+
 int change_tag(struct apply *a, const char *id, const void *request)
 {
     scope(identity_record_free) State__Identity *record = NULL;
@@ -284,8 +307,11 @@ int change_tag(struct apply *a, const char *id, const void *request)
     int r = find_identity(a, request, &record);
 
     (void)id;
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = drop_tag(a, record, tags[i]->key);
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, tags, count);
+        r = tags_put_or(a, "LimitExceeded", &(struct tag_list){&record->tags, &record->n_tags},
+                        tags, count);
     if (r != 0)
         return out_up(r);
     answer_done(a, request);
@@ -300,10 +326,10 @@ int change_untag(struct apply *a, const char *id, const void *request)
     int r = find_identity(a, request, &record);
 
     (void)id;
+    for (size_t i = 0; i < count && r == 0; i++)
+        r = drop_tag(a, record, keys[i]);
     if (r != 0)
         return out_up(r);
-    for (size_t i = 0; i < count; i++)
-        tags_drop(&(struct tag_list){&record->tags, &record->n_tags}, keys[i]);
     answer_done(a, request);
     return err_up(keep_identity(a, record));
 }

@@ -199,7 +199,8 @@ int change_tag_policy(struct apply *a, const char *id, const void *request)
 
     (void)id;
     if (r == 0)
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, tags, count);
+        r = tags_put_or(a, "LimitExceeded", &(struct tag_list){&record->tags, &record->n_tags},
+                        tags, count);
     if (r != 0)
         return out_up(r);
     answer_done(a, request);
