@@ -7,13 +7,6 @@
 
 enum { VARINT_MAX = 10, WIRE_VARINT = 0, WIRE_BYTES = 2 };
 
-struct member {
-    uint32_t number, wire;
-    uint64_t value;       /* If it is a varint. */
-    struct bytes content; /* If it has a length. */
-    struct bytes whole;   /* With its tag. */
-};
-
 static bool read_varint(struct bytes *left, uint64_t *out)
 {
     const uint8_t *at = left->base;
@@ -29,8 +22,7 @@ static bool read_varint(struct bytes *left, uint64_t *out)
     return false;
 }
 
-/* Read a varint or a member with a length; commands begin with no other kinds. */
-static bool read_member(struct bytes *left, struct member *out)
+bool outline_next(struct bytes *left, struct outline_member *out)
 {
     const uint8_t *from = left->base;
     uint64_t tag;
@@ -39,6 +31,7 @@ static bool read_member(struct bytes *left, struct member *out)
         return false;
     out->number = (uint32_t)(tag >> 3);
     out->wire = tag & 7;
+    out->content = (struct bytes){0};
     if (out->wire == WIRE_BYTES) {
         if (out->value > left->len)
             return false;
@@ -54,11 +47,11 @@ static bool read_member(struct bytes *left, struct member *out)
 
 void outline_read(struct bytes command, struct outline *out)
 {
-    struct member member = {0};
+    struct outline_member member = {0};
     struct bytes body;
 
     *out = (struct outline){0};
-    while (out->body == 0 && read_member(&command, &member)) {
+    while (out->body == 0 && outline_next(&command, &member)) {
         if (member.number == 1 && member.wire == WIRE_VARINT)
             out->time_ms = member.value;
         else
@@ -67,7 +60,7 @@ void outline_read(struct bytes command, struct outline *out)
     if (out->body == 0 || member.wire != WIRE_BYTES)
         return;
     body = member.content;
-    if (read_member(&body, &member))
+    if (outline_next(&body, &member))
         out->request = member.whole;
 }
 

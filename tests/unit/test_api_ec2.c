@@ -1,8 +1,11 @@
 /* EC2's words for the network (server/api/ec2), as its clients ask and read. */
 #include "proto/task/task_network.h"
 #include "server/api/ec2/describe/describe.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/lookup.h"
+#include "server/api/ec2/map/layout.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ec2/tables.h"
 #include "server/api/state/tables_check.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
@@ -732,6 +735,77 @@ TEST(quotas_hold)
     free(ec2(200, buffer_text(&request)));
     refuses("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP P "Groups.1.GroupId=$web",
             "RulesPerSecurityGroupLimitExceeded");
+}
+
+static bool group_is_open(const char *name, bool egress)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(arena_fini) struct arena arena = {0};
+    Vpc__Resource *group;
+
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(table_resource(txn, &arena, with_ids(name), &group), 0);
+    return egress ? group->open_out : group->open_in;
+}
+
+#define ALL P "IpProtocol=-1" P "IpRanges.1.CidrIp=0.0.0.0/0"
+
+TEST(a_change_of_a_group_leaves_the_others_as_they_are)
+{
+    make_groups();
+    keep("rule", "<securityGroupRuleId>", "AuthorizeSecurityGroupIngress&GroupId=$web" ALL);
+    does("RevokeSecurityGroupEgress&GroupId=$db" ALL);
+    does("CreateTags&ResourceId.1=$rule&Tag.1.Key=a&Tag.1.Value=b");
+    ck_assert(group_is_open("$web", false) && group_is_open("$web", true));
+    ck_assert(!group_is_open("$db", false) && !group_is_open("$db", true));
+    laid_out("$web", ALL_IN ALL_OUT);
+    says("DescribeTags", "<resourceId>$rule<");
+    says("DescribeTags&Filter.1.Name=resource-id&Filter.1.Value.1=$rule", "<value>b<");
+    ck_assert_uint_eq(
+        counts("DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=$web",
+               "<isEgress>"),
+        2);
+}
+
+/* The quotas count rules that are not unpacked. */
+TEST(packed_rules_have_their_size_in_the_layout)
+{
+    scope(inventory_fini) struct inventory inventory = {0};
+    scope(buffer_fini) struct buffer request = {0};
+    scope(txn_abort) struct txn *txn = NULL;
+    const Network__Layout *layout;
+    size_t size;
+
+    make_groups();
+    buffer_append_text(&request, with_ids("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP));
+    for (int i = 1; i <= 20; i++)
+        buffer_append_format(&request, P "IpRanges.%d.CidrIp=%d.0.0.0/8", i, i);
+    free(ec2(200, buffer_text(&request)));
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(inventory_read_records(&inventory, txn, NULL), 0);
+    layout = layout_of(&inventory);
+    size = network__layout__get_packed_size(layout) + layout_size_of_packed(&inventory, layout);
+    inventory_unpack_all(&inventory);
+    ck_assert_uint_eq(size, network__layout__get_packed_size(layout_of(&inventory)));
+}
+
+TEST(the_rules_of_all_groups_have_a_quota)
+{
+    unsigned left = kinds[KIND_RULE].quota - 2; /* The default group has two. */
+
+    for (unsigned n = 0; left > 0; n++) {
+        scope(buffer_fini) struct buffer request = {0};
+
+        buffer_append_format(&request, "CreateSecurityGroup&GroupDescription=d&GroupName=g%u", n);
+        keep("db", "<groupId>", buffer_text(&request));
+        left--;
+        buffer_clear(&request);
+        buffer_append_text(&request, with_ids("AuthorizeSecurityGroupIngress&GroupId=$db" HTTP));
+        for (int i = 1; i <= 100 && left > 0; i++, left--)
+            buffer_append_format(&request, P "IpRanges.%d.CidrIp=%d.0.0.0/8", i, i);
+        free(ec2(200, buffer_text(&request)));
+    }
+    refuses("AuthorizeSecurityGroupIngress&GroupId=$db" ALL, "There may be 5000 resources");
 }
 
 #define INGRESS "AuthorizeSecurityGroupIngress&GroupName=default"

@@ -39,7 +39,7 @@ static void put_resource(struct access *access, struct access_need *need,
 }
 
 /* id: NULL, or one of no kind, needs nothing: the request is refused for it. */
-static void need_named(struct access *access, const struct inventory *inventory, const char *id)
+static void need_named(struct access *access, struct inventory *inventory, const char *id)
 {
     const Vpc__Resource *resource;
     Ec2__Tag *const *tags = NULL;
@@ -52,7 +52,7 @@ static void need_named(struct access *access, const struct inventory *inventory,
     put_tags(access, need, tag_count, tags);
     if (id_keys[kind_of(id)])
         access_key(access, need, id_keys[kind_of(id)], access_text(access, "%s", id));
-    resource = inventory_find(inventory, id);
+    resource = inventory_get(inventory, id);
     if (resource)
         put_resource(access, need, resource);
 }
@@ -119,5 +119,5 @@ int access_network_change(struct access *access)
     for (size_t i = 0; i < count; i++)
         need_named(access, &inventory, ids[i]);
     need_named(access, &inventory, meant_id(access, &inventory, makes));
-    return access->needs ? 0 : err_up(access_any(access));
+    return err_up(access->needs ? inventory_check(&inventory) : access_any(access));
 }

@@ -1,7 +1,7 @@
 /* The network's resources: what one of them names is there, and in the same VPC. */
 #include "proto/base/err.h"
 #include "server/api/ec2/api.h"
-#include "server/api/ec2/inventory/inventory.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map_check.h"
 #include "server/api/state/tables_check_internal.h"
 
@@ -31,6 +31,9 @@ int check_resources(struct tables_check *check)
     scope(inventory_fini) struct inventory inventory = {0};
     int r = inventory_read_records(&inventory, check->txn, NULL);
 
+    inventory_unpack_all(&inventory);
+    if (r == 0)
+        r = inventory_check(&inventory);
     for (size_t i = 0; i < inventory.count && r == 0; i++)
         check_named_ones(check, &inventory, inventory.items[i]);
     return err_up(r < 0 ? r : check_map(check));

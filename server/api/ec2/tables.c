@@ -1,10 +1,7 @@
 #include "server/api/ec2/tables.h"
 
-#include <errno.h>
-
 #include "proto/base/err.h"
 #include "server/api/ec2/tables_write.h"
-#include "storage/record.h"
 
 static void resource_key(struct key *key, const char *id)
 {
@@ -26,32 +23,11 @@ int table_resource(struct txn *txn, struct arena *arena, const char *id, Vpc__Re
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-struct walk {
-    ProtobufCAllocator memory;
-    void (*each)(void *context, Vpc__Resource *resource);
-    void *context;
-};
-
-static int each_record(void *context, struct txn *txn, struct bytes key, struct bytes value)
+int table_resources(struct txn *txn, record_each each, void *context)
 {
-    struct walk *walk = context;
-    Vpc__Resource *resource = vpc__resource__unpack(&walk->memory, value.len, value.base);
-
-    (void)txn;
-    (void)key;
-    if (!resource)
-        return err_new(-EUCLEAN);
-    walk->each(walk->context, resource);
-    return 0;
-}
-
-int table_resources(struct txn *txn, struct arena *arena,
-                    void (*each)(void *context, Vpc__Resource *resource), void *context)
-{
-    struct walk walk = {arena_allocator(arena), each, context};
     struct key first = {.len = 0};
 
-    return err_up(record_walk(txn, TABLE_NETWORK_RESOURCE, &first, 0, each_record, &walk));
+    return err_up(record_walk(txn, TABLE_NETWORK_RESOURCE, &first, 0, each, context));
 }
 
 int table_put_resource(struct txn *txn, const Vpc__Resource *resource)

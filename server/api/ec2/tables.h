@@ -6,11 +6,10 @@
 
 #include "proto/codec/arena.h"
 #include "proto/vpc.pb-c.h"
-#include "storage/databases.h"
+#include "storage/record.h"
 
 /* *out is in the arena. TABLE_ABSENT: there is none. */
 int table_resource(struct txn *txn, struct arena *arena, const char *id, Vpc__Resource **out);
 
-/* Walks all of them in the order of their ids. They are in the arena. */
-int table_resources(struct txn *txn, struct arena *arena,
-                    void (*each)(void *context, Vpc__Resource *resource), void *context);
+/* Walks all of them, packed, in the order of their ids. */
+int table_resources(struct txn *txn, record_each each, void *context);

@@ -65,24 +65,34 @@ static bool outgrows(size_t before, size_t after, size_t most)
 static void check_quotas(struct check *check, const struct inventory *before,
                          const struct inventory *after)
 {
+    size_t counts[KIND_COUNT] = {0}, size = 0; /* Of what neither has among its items. */
+
+    packed_rules_each (rule, after) {
+        counts[KIND_RULE]++;
+        size += rule->bytes.len;
+    }
     for (enum kind kind = KIND_VPC; kind < KIND_COUNT; kind++)
-        if (outgrows(inventory_count(before, kind), inventory_count(after, kind),
-                     kinds[kind].quota))
+        if (outgrows(counts[kind] + inventory_count(before, kind),
+                     counts[kind] + inventory_count(after, kind), kinds[kind].quota))
             check_named(check, kinds[kind].too_many,
                         "There may be %u resources of the type %s. Delete one first.",
                         kinds[kind].quota, kinds[kind].type);
-    if (outgrows(packed_size(before), packed_size(after), INVENTORY_BYTES_MOST))
+    if (outgrows(size + packed_size(before), size + packed_size(after), INVENTORY_BYTES_MOST))
         check_named(check, "ResourceLimitExceeded",
                     "The network's resources may take %u MiB with their tags and descriptions. "
                     "Delete some of these first.",
                     INVENTORY_BYTES_MOST >> 20);
 }
 
-static void check_layout(struct check *check, const Network__Layout *before,
-                         const Network__Layout *after)
+/* A group's rules are all packed or all unpacked, so the packed ones add as much to both layouts.
+ */
+static void check_layout(struct check *check, const struct inventory *inventory,
+                         const Network__Layout *before, const Network__Layout *after)
 {
-    if (outgrows(network__layout__get_packed_size(before), network__layout__get_packed_size(after),
-                 LAYOUT_BYTES_MOST))
+    size_t size = layout_size_of_packed(inventory, after);
+
+    if (outgrows(size + network__layout__get_packed_size(before),
+                 size + network__layout__get_packed_size(after), LAYOUT_BYTES_MOST))
         check_named(check, "ResourceLimitExceeded",
                     "The routes and rules of all subnets and groups may take %u MiB. Those of a "
                     "route table or ACL count once for each of its subnets: delete some first.",
@@ -141,15 +151,15 @@ static int commit(struct ec2_change *c)
     scope(inventory_fini) struct inventory before = {0};
     const Network__Layout *old_layout, *layout = layout_of(c->inventory);
     bool is_first;
-    int r = inventory_read_records(&before, c->a->txn, c->inventory->settings);
+    int r = inventory_as_stored(c->inventory, &before);
 
     if (r < 0)
         return err_up(r);
     is_first = inventory_add_default_vpc(&before);
     old_layout = layout_of(&before);
-    groups_note_openness(c->inventory);
+    groups_note_openness(&before, c->inventory);
     check_quotas(&c->check, &before, c->inventory);
-    check_layout(&c->check, old_layout, layout);
+    check_layout(&c->check, c->inventory, old_layout, layout);
     check_default_subnets(&c->check, layout);
     check_dry_run(&c->check, c->request);
     if (c->check.problem)
@@ -181,6 +191,8 @@ static int carry_out(struct ec2_change *c)
     c->response =
         inventory_message(c->inventory, operation_of_request(c->request->descriptor)->response);
     r = change_row_of(c->request)->change(c, c->request);
+    if (c->inventory->is_damaged)
+        return err_up(inventory_check(c->inventory));
     return out_up(r == 0 ? commit(c) : r);
 }
 

@@ -7,6 +7,7 @@
 #include "proto/base/must.h"
 #include "proto/ec2.pb-c.h"
 #include "server/api/ec2/inventory/defaults.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/state/apply_internal.h"
 
 /* A row for each: its names, what checks its request beside tags and token, the kind that

@@ -21,7 +21,10 @@ static int find_side(struct ec2_change *c, bool egress, struct side *out)
     *out = (struct side){.c = c, .egress = egress};
     out->group = change_find_group(c, access_text_in(c->request, "group_id"), VPC_ID,
                                    access_text_in(c->request, "group_name"));
-    return out->group ? 0 : APPLY_REFUSED;
+    if (!out->group)
+        return APPLY_REFUSED;
+    inventory_unpack_group(c->inventory, out->group->id);
+    return 0;
 }
 
 static bool is_of(const struct side *side, const Vpc__Resource *rule)

@@ -29,6 +29,7 @@ Vpc__Resource *change_find_group(struct ec2_change *c, const char *id, const cha
 
 void group_remove(struct inventory *inventory, const Vpc__Resource *group)
 {
+    inventory_unpack_group(inventory, group->id);
     inventory_each (rule, inventory, KIND_RULE)
         if (same(rule->group_id, group->id))
             inventory_remove(inventory, rule);
@@ -90,6 +91,9 @@ int change_delete_security_group(struct ec2_change *c, const void *message)
         return change_refuse(c, "CannotDelete", "%s is the default group of %s, and goes with it.",
                              group->id, group->vpc_id);
     group_remove(c->inventory, group);
+    packed_rules_each (record, c->inventory)
+        if (memmem(record->terms.base, record->terms.len, group->id, strlen(group->id)))
+            inventory_unpack_group(c->inventory, record->group_id);
     inventory_each (rule, c->inventory, KIND_RULE)
         if (same(rule->rule->group_id, group->id))
             return change_refuse_needed(c, group, rule->group_id);

@@ -12,7 +12,7 @@ Vpc__Resource *change_find(struct ec2_change *c, enum kind kind, const char *id)
                     kinds[kind].noun);
         return NULL;
     }
-    resource = kind_of(id) == kind ? inventory_find(c->inventory, id) : NULL;
+    resource = kind_of(id) == kind ? inventory_get(c->inventory, id) : NULL;
     if (!resource)
         check_not_found(&c->check, kind, id);
     return resource;

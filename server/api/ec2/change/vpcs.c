@@ -34,6 +34,7 @@ static void open_group(struct ec2_change *c, const Vpc__Resource *group)
     const Network__Rule *all = rule_for_all(c->inventory, ALL_IPV4);
     bool is_open = false;
 
+    inventory_unpack_group(c->inventory, group->id);
     inventory_each (rule, c->inventory, KIND_RULE) {
         if (!rule->egress || !same(rule->group_id, group->id))
             continue;

@@ -7,6 +7,7 @@
 #include "proto/network/map_merge.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/page.h"
 
@@ -308,6 +309,21 @@ static bool needs_zones(enum kind kind)
     return kind == KIND_SUBNET || kind == KIND_ACL;
 }
 
+/* Whether a rule may be in the answer, as far as that is known without unpacking it. */
+static bool may_pass(const struct asked *asked, const struct resource_record *rule)
+{
+    if (asked->ids.count > 0) /* One that is named has to be found, whatever the filters say. */
+        return is_asked(asked->ids, rule->id);
+    for (size_t i = 0; i < asked->filter_count; i++) {
+        const Ec2__Filter *filter = asked->filters[i];
+
+        if ((same(filter->name, "group-id") && !filter_passes(filter, rule->group_id)) ||
+            (same(filter->name, "resource-id") && !filter_passes(filter, rule->id)))
+            return false;
+    }
+    return true;
+}
+
 int render_listing(struct render *render)
 {
     const ProtobufCMessage *request = render->request;
@@ -324,6 +340,9 @@ int render_listing(struct render *render)
         r = map_read_members(render->txn, &page.members);
     if (r < 0)
         return err_up(r);
+    packed_rules_each (rule, &page.inventory)
+        if ((kind == KIND_RULE || kind == KIND_NONE) && may_pass(&page.asked, rule))
+            inventory_unpack(&page.inventory, rule);
     if (token && page_position(name, token, (uint8_t *)page.after, &len) != 0)
         check_parameter(&check, "The token is invalid.");
     check_asked(&check, &page);
@@ -339,5 +358,5 @@ int render_listing(struct render *render)
     if (page.more)
         message_member(page.response, char *, field_named(page.response, "next_token")->offset) =
             page_token(name, (struct bytes){page.last, strlen(page.last)});
-    return 0;
+    return err_up(inventory_check(&page.inventory));
 }

@@ -1,6 +1,7 @@
 /* The views of security groups, their rules, and network ACLs. */
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/defaults.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
 
@@ -72,6 +73,7 @@ void *group_view(struct inventory *inventory, const Vpc__Resource *group)
     view->group_description = group->description;
     view->vpc_id = group->vpc_id;
     view->owner_id = inventory->settings->account;
+    inventory_unpack_group(inventory, group->id);
     inventory_each (rule, inventory, KIND_RULE) {
         if (!same(rule->group_id, group->id))
             continue;

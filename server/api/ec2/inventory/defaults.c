@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
+#include "server/api/ec2/inventory/records.h"
 
 #define TWELVE_DIGITS UINT64_C(0xffffffffffff)
 
@@ -16,7 +17,7 @@ char *id_next(struct inventory *inventory, struct id_source *ids, const char *pr
     do
         id = inventory_text(inventory, "%s%s%012" PRIx64, prefix, ids->digits,
                             ids->next++ & TWELVE_DIGITS);
-    while (inventory_find(inventory, id));
+    while (inventory_find(inventory, id) || inventory_has_packed(inventory, id));
     return id;
 }
 

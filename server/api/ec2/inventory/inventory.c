@@ -2,41 +2,17 @@
 
 #include <stdarg.h>
 
-#include "proto/base/err.h"
 #include "proto/base/format.h"
 #include "proto/base/mem.h"
 #include "proto/base/must.h"
 #include "proto/codec/message.h"
-#include "server/api/ec2/tables.h"
-
-static void put(struct inventory *inventory, size_t at, Vpc__Resource *resource)
-{
-    Vpc__Resource **items = message_room(inventory->items, inventory->count, sizeof(void *));
-
-    memmove(items + at + 1, items + at, (inventory->count++ - at) * sizeof(void *));
-    items[at] = resource;
-    inventory->items = items;
-}
-
-static void put_last(void *context, Vpc__Resource *resource)
-{
-    struct inventory *inventory = context;
-
-    put(inventory, inventory->count, resource);
-}
-
-int inventory_read_records(struct inventory *inventory, struct txn *txn,
-                           const State__Settings *settings)
-{
-    inventory->settings = settings;
-    return err_up(table_resources(txn, &inventory->arena, put_last, inventory));
-}
 
 void inventory_fini(struct inventory *inventory)
 {
     arena_fini(&inventory->arena);
     zones_fini(&inventory->zones);
     free(inventory->items);
+    free(inventory->records);
 }
 
 /* ---- resources */
@@ -97,6 +73,16 @@ size_t inventory_count(const struct inventory *inventory, enum kind kind)
     return count;
 }
 
+void inventory_put(struct inventory *inventory, Vpc__Resource *resource)
+{
+    size_t at = count_up_to(inventory, resource->id);
+    Vpc__Resource **items = message_room(inventory->items, inventory->count, sizeof(void *));
+
+    memmove(items + at + 1, items + at, (inventory->count++ - at) * sizeof(void *));
+    items[at] = resource;
+    inventory->items = items;
+}
+
 Vpc__Resource *inventory_add(struct inventory *inventory, char *id, char *vpc_id)
 {
     Vpc__Resource *resource = inventory_message(inventory, &vpc__resource__descriptor);
@@ -104,7 +90,7 @@ Vpc__Resource *inventory_add(struct inventory *inventory, char *id, char *vpc_id
     must(!inventory_find(inventory, id));
     resource->id = id;
     resource->vpc_id = vpc_id;
-    put(inventory, count_up_to(inventory, id), resource);
+    inventory_put(inventory, resource);
     return resource;
 }
 

@@ -2,6 +2,9 @@
  * All resources of the network, in memory. Resources refer to each other in many ways, and quotas
  * keep them few, so a request reads them all instead of keeping indexes.
  *
+ * Only the rules of security groups are many. They stay packed, and are not among the items, until
+ * somebody asks for their group (records.h).
+ *
  * The default VPC is there without records until the first change, which writes it with the rest.
  * Each zone that has workers has a default subnet in it.
  *
@@ -24,10 +27,13 @@ struct inventory {
     const State__Settings *settings;
     Vpc__Resource **items; /* By id. */
     size_t count;
+    struct resource_record *records; /* What the table has, by id. */
+    size_t record_count;
+    bool is_damaged;    /* A record could not be unpacked. */
     struct zones zones; /* After inventory_add_zones(). */
 };
 
-/* Reads the records alone. Borrows settings. */
+/* Reads the records alone. Borrows settings (records.c). */
 int inventory_read_records(struct inventory *inventory, struct txn *txn,
                            const State__Settings *settings);
 /* Adds the default VPC if there are no records yet, and says whether it did (defaults.c). */
@@ -45,7 +51,7 @@ static inline void inventory_fini_scoped(struct inventory *inventory)
     inventory_fini(inventory);
 }
 
-/* NULL: there is none. */
+/* NULL: there is none, or it is a packed rule. */
 Vpc__Resource *inventory_find(const struct inventory *inventory, const char *id);
 
 /* A loop over the resources of a kind by their ids, in which they may be added and removed. */
@@ -68,6 +74,8 @@ size_t inventory_count(const struct inventory *inventory, enum kind kind);
 
 /* Adds an empty resource with an id that is not in use. Borrows both texts. */
 Vpc__Resource *inventory_add(struct inventory *inventory, char *id, char *vpc_id);
+/* Adds one that is in the arena. */
+void inventory_put(struct inventory *inventory, Vpc__Resource *resource);
 void inventory_remove(struct inventory *inventory, const Vpc__Resource *resource);
 
 /* ---- memory of the arena */

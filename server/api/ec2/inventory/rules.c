@@ -97,10 +97,14 @@ bool acl_is_open(const Vpc__Resource *acl, const char *all)
     return acl_way_is_open(acl, false, all) && acl_way_is_open(acl, true, all);
 }
 
-void groups_note_openness(struct inventory *inventory)
+void groups_note_openness(const struct inventory *before, struct inventory *inventory)
 {
-    inventory_each (group, inventory, KIND_GROUP)
-        group->open_in = group->open_out = false;
+    inventory_each (rule, before, KIND_RULE) {
+        Vpc__Resource *group = inventory_find(inventory, rule->group_id);
+
+        if (group)
+            group->open_in = group->open_out = false;
+    }
     inventory_each (rule, inventory, KIND_RULE) {
         Vpc__Resource *group = inventory_find(inventory, rule->group_id);
 

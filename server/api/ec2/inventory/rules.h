@@ -28,8 +28,8 @@ bool blocks_overlap(const char *one, const char *other);
 /* Whether an ACL lets everything pass, both ways, in the family of the block `all`. */
 bool acl_is_open(const Vpc__Resource *acl, const char *all);
 
-/* Brings open_in and open_out of all groups in line with their rules. */
-void groups_note_openness(struct inventory *inventory);
+/* Brings open_in and open_out in line with the rules, in the groups whose rules are unpacked. */
+void groups_note_openness(const struct inventory *before, struct inventory *inventory);
 
 /* A rule without its other side, from members of a request that was validated. Ports are kept only
  * for protocols that have them, or types; NULL is any. */

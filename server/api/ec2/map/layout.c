@@ -1,14 +1,19 @@
 /* Works out the layout of the network from what users have made. */
 #include "server/api/ec2/map/layout.h"
 
+#include <errno.h>
+
 #include "proto/base/err.h"
+#include "proto/base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/defaults.h"
+#include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/map/layout_domains.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/render.h"
+#include "storage/record.h"
 
 /* ---- routes */
 
@@ -111,11 +116,15 @@ static int compare_group(const void *id, const void *item)
     return strcmp(id, (*(Network__Group *const *)item)->id);
 }
 
+static Network__Group **group_of(const Network__Layout *layout, const char *id)
+{
+    return bsearch(id, layout->groups, layout->n_groups, sizeof(void *), compare_group);
+}
+
 static void add_rule(struct inventory *inventory, Network__Layout *layout,
                      const Vpc__Resource *rule)
 {
-    Network__Group **group =
-        bsearch(rule->group_id, layout->groups, layout->n_groups, sizeof(void *), compare_group);
+    Network__Group **group = group_of(layout, rule->group_id);
 
     if (rule->egress)
         APPEND(inventory, *group, egress, rule->rule);
@@ -142,6 +151,54 @@ Network__Layout *layout_of(struct inventory *inventory)
     return layout;
 }
 
+/* ---- packed rules */
+
+/* The size of a member with a length, and a tag of one byte. */
+static size_t member_size(size_t len)
+{
+    size_t size = 2 + len;
+
+    while (len >>= 7)
+        size++;
+    return size;
+}
+
+size_t layout_size_of_packed(const struct inventory *inventory, const Network__Layout *layout)
+{
+    size_t *added = mem_new_array(size_t, layout->n_groups), size = 0;
+
+    packed_rules_each (rule, inventory) {
+        Network__Group **group = group_of(layout, rule->group_id);
+
+        if (group)
+            added[group - layout->groups] += member_size(rule->terms.len);
+    }
+    for (size_t i = 0; i < layout->n_groups; i++) {
+        size_t own = network__group__get_packed_size(layout->groups[i]);
+
+        size += member_size(own + added[i]) - member_size(own);
+    }
+    free(added);
+    return size;
+}
+
+/* The layout is on the heap. */
+static int add_packed(const struct inventory *inventory, Network__Layout *layout)
+{
+    packed_rules_each (record, inventory) {
+        Network__Group **group = group_of(layout, record->group_id);
+        Network__Rule *rule;
+
+        if (!group || record_unpack(record->terms, &network__rule__descriptor, &rule) < 0)
+            return err_new(-EUCLEAN);
+        if (record->egress)
+            ADD(*group, egress, rule);
+        else
+            ADD(*group, ingress, rule);
+    }
+    return 0;
+}
+
 int layout_read(struct txn *txn, Network__Layout **out)
 {
     static const State__Settings none = STATE__SETTINGS__INIT;
@@ -155,7 +212,9 @@ int layout_read(struct txn *txn, Network__Layout **out)
     if (r < 0)
         return err_up(r);
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
-    r = layout_add_domains(txn, layout);
+    r = add_packed(&inventory, layout);
+    if (r == 0)
+        r = layout_add_domains(txn, layout);
     if (r < 0) {
         message_free(&layout->base);
         return err_up(r);

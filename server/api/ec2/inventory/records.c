@@ -1,0 +1,142 @@
+#include "server/api/ec2/inventory/records.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/base/err.h"
+#include "proto/codec/message.h"
+#include "proto/codec/outline.h"
+#include "server/api/ec2/tables.h"
+
+/* Field numbers in vpc.Resource. */
+enum { FIELD_ID = 1, FIELD_GROUP_ID = 20, FIELD_RULE = 72, FIELD_EGRESS = 73 };
+
+static void add_item(struct inventory *inventory, struct bytes packed)
+{
+    ProtobufCAllocator memory = arena_allocator(&inventory->arena);
+    Vpc__Resource *resource = vpc__resource__unpack(&memory, packed.len, packed.base);
+
+    if (resource)
+        inventory_put(inventory, resource);
+    else
+        inventory->is_damaged = true;
+}
+
+int inventory_check(const struct inventory *inventory)
+{
+    return inventory->is_damaged ? err_new(-EUCLEAN) : 0;
+}
+
+/* ---- reading */
+
+/* With a NUL at the end. */
+static const char *copy(struct inventory *inventory, struct bytes bytes)
+{
+    ProtobufCAllocator memory = arena_allocator(&inventory->arena);
+    char *text = memory.alloc(memory.allocator_data, bytes.len + 1);
+
+    if (bytes.len > 0)
+        memcpy(text, bytes.base, bytes.len);
+    text[bytes.len] = '\0';
+    return text;
+}
+
+static struct resource_record record_of(struct inventory *inventory, struct bytes value)
+{
+    struct resource_record record = {{copy(inventory, value), value.len}, .id = "", .group_id = ""};
+    struct bytes left = record.bytes;
+    struct outline_member member;
+
+    while (outline_next(&left, &member)) {
+        if (member.number == FIELD_ID)
+            record.id = copy(inventory, member.content);
+        else if (member.number == FIELD_GROUP_ID)
+            record.group_id = copy(inventory, member.content);
+        else if (member.number == FIELD_RULE)
+            record.terms = member.content;
+        else if (member.number == FIELD_EGRESS)
+            record.egress = member.value != 0;
+    }
+    inventory->is_damaged |= left.len > 0;
+    record.is_packed = record.terms.base != NULL; /* Only rules have terms. */
+    return record;
+}
+
+static int add_record(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    struct inventory *inventory = context;
+    struct resource_record record = record_of(inventory, value);
+
+    (void)txn, (void)key;
+    inventory->records = message_room(inventory->records, inventory->record_count, sizeof record);
+    inventory->records[inventory->record_count++] = record;
+    if (!record.is_packed)
+        add_item(inventory, record.bytes);
+    return err_up(inventory_check(inventory));
+}
+
+int inventory_read_records(struct inventory *inventory, struct txn *txn,
+                           const State__Settings *settings)
+{
+    inventory->settings = settings;
+    return err_up(table_resources(txn, add_record, inventory));
+}
+
+int inventory_as_stored(const struct inventory *changed, struct inventory *out)
+{
+    out->settings = changed->settings;
+    for (size_t i = 0; i < changed->record_count; i++)
+        if (!changed->records[i].is_packed)
+            add_item(out, changed->records[i].bytes);
+    return err_up(inventory_check(out));
+}
+
+/* ---- packed rules */
+
+void inventory_unpack(struct inventory *inventory, struct resource_record *record)
+{
+    record->is_packed = false;
+    add_item(inventory, record->bytes);
+}
+
+void inventory_unpack_group(struct inventory *inventory, const char *group_id)
+{
+    packed_rules_each (record, inventory)
+        if (same(record->group_id, group_id))
+            inventory_unpack(inventory, record);
+}
+
+void inventory_unpack_all(struct inventory *inventory)
+{
+    packed_rules_each (record, inventory)
+        inventory_unpack(inventory, record);
+}
+
+static int compare_id(const void *id, const void *record)
+{
+    return strcmp(id, ((const struct resource_record *)record)->id);
+}
+
+static const struct resource_record *find_packed(const struct inventory *inventory, const char *id)
+{
+    const struct resource_record *record = NULL;
+
+    if (inventory->record_count > 0)
+        record =
+            bsearch(id, inventory->records, inventory->record_count, sizeof *record, compare_id);
+    return record && record->is_packed ? record : NULL;
+}
+
+bool inventory_has_packed(const struct inventory *inventory, const char *id)
+{
+    return find_packed(inventory, id) != NULL;
+}
+
+Vpc__Resource *inventory_get(struct inventory *inventory, const char *id)
+{
+    const struct resource_record *record = find_packed(inventory, id);
+
+    if (record)
+        inventory_unpack_group(inventory, record->group_id);
+    return inventory_find(inventory, id);
+}
