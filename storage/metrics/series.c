@@ -21,6 +21,7 @@ void series_table_fini(struct series_table *table)
         series_fini(&table->items[i]);
     free(table->items);
     free(table->slots);
+    word_index_fini(&table->words);
     *table = (struct series_table){0};
 }
 
@@ -89,6 +90,7 @@ struct metric_series *series_add(struct series_table *table, struct bytes key, u
                                .is_transient = table->is_transient && table->is_transient(key)};
     table->transient_count += series->is_transient;
     table->next_id = id + 1;
+    word_index_add(&table->words, key, (uint32_t)table->count - 1);
     if (2 * table->count > table->slot_count)
         hash_all(table, table->slot_count ? 2 * table->slot_count : SLOTS_LEAST);
     else
@@ -113,23 +115,27 @@ struct metric_series *series_of_id(const struct series_table *table, uint32_t id
 
 void series_forget(struct series_table *table, uint32_t before_s, uint32_t transient_before_s)
 {
-    size_t count = 0;
+    uint32_t *places = mem_new_array(uint32_t, table->count + 1), count = 0;
 
     for (size_t i = 0; i < table->count; i++) {
         struct metric_series *series = &table->items[i];
 
         if (series->newest_s >= (series->is_transient ? transient_before_s : before_s) ||
             series->fresh.base || series->leaving.base) {
+            places[i] = count;
             table->items[count++] = *series;
             continue;
         }
+        places[i] = WORD_INDEX_GONE;
         table->transient_count -= series->is_transient;
         series_fini(series);
     }
-    if (count == table->count)
-        return;
-    table->count = count;
-    hash_all(table, table->slot_count);
+    if (count < table->count) {
+        table->count = count;
+        hash_all(table, table->slot_count);
+        word_index_renumber(&table->words, places);
+    }
+    free(places);
 }
 
 static int compare_times(const void *a, const void *b)

@@ -12,6 +12,7 @@
 
 #include "proto/base/bytes.h"
 #include "storage/metrics/columns.h"
+#include "storage/metrics/word_index.h"
 
 struct metric_series {
     uint8_t *key;
@@ -29,6 +30,7 @@ struct series_table {
     size_t count, room;
     uint32_t *slots; /* A hash table of places in `items`, from 1; 0 is free. */
     size_t slot_count;
+    struct word_index words; /* Of places in `items`, from 0. */
     uint32_t next_id;
     bool (*is_transient)(struct bytes key); /* NULL: none is. */
     size_t transient_count;

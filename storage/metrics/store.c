@@ -221,6 +221,35 @@ void metric_store_each(struct metric_store *store,
     pthread_mutex_unlock(&store->lock);
 }
 
+static bool has_words(const struct metric_series *series, const char *const *words, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!memmem(series->key, series->key_len, words[i], strlen(words[i]) + 1))
+            return false;
+    return true;
+}
+
+void metric_store_each_with(struct metric_store *store, const char *const *words, size_t word_count,
+                            void (*each)(void *context, struct bytes key, uint32_t newest_s),
+                            void *context)
+{
+    struct word_bucket found;
+
+    if (word_count == 0) {
+        metric_store_each(store, each, context);
+        return;
+    }
+    pthread_mutex_lock(&store->lock);
+    found = word_index_find(&store->series.words, words, word_count);
+    for (size_t i = 0; i < found.count; i++) {
+        const struct metric_series *series = &store->series.items[found.numbers[i]];
+
+        if (has_words(series, words, word_count))
+            each(context, (struct bytes){series->key, series->key_len}, series->newest_s);
+    }
+    pthread_mutex_unlock(&store->lock);
+}
+
 void metric_store_size(struct metric_store *store, struct metric_store_size *out)
 {
     pthread_mutex_lock(&store->lock);

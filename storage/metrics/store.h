@@ -92,6 +92,11 @@ void metric_store_read(struct metric_store *store, struct bytes key,
 void metric_store_each(struct metric_store *store,
                        void (*each)(void *context, struct bytes key, uint32_t newest_s),
                        void *context);
+/* The same for those whose keys, as texts that each end with a NUL, have all these words; and
+ * perhaps for a few others. It costs as much as there are series with the rarest word. */
+void metric_store_each_with(struct metric_store *store, const char *const *words, size_t word_count,
+                            void (*each)(void *context, struct bytes key, uint32_t newest_s),
+                            void *context);
 
 /* Write what was added, and do what is due. -errno: the disk does not take it; it is tried again.
  */

@@ -419,6 +419,41 @@ TEST(a_series_that_was_forgotten_may_come_again)
     ck_assert_double_eq(count_of("a", now_s, now_s + 60, 60, now_s, NULL), 1);
 }
 
+static void count_series(void *count, struct bytes series, uint32_t newest_s)
+{
+    (void)series, (void)newest_s;
+    ++*(size_t *)count;
+}
+
+static size_t count_with(const char *word)
+{
+    size_t count = 0;
+
+    metric_store_each_with(store, (const char *[]){"all", word}, 2, count_series, &count);
+    return count;
+}
+
+#define WORDS(text) ((struct bytes){text, sizeof(text)})
+
+TEST(series_are_found_by_words_after_others_were_forgotten)
+{
+    const struct metric_set set = {.at_s = BEGIN_S, .count = 1};
+    const struct bytes keys[] = {WORDS("task\0all"), WORDS("a\0all\0all"), WORDS("b\0all")};
+
+    ck_assert_uint_eq(count_with("all"), 0);
+    for (int i = 0; i < ROWS(keys); i++)
+        ck_assert_int_eq(metric_store_add(store, keys[i], &set, false), 0);
+    ck_assert_uint_eq(count_with("task"), 1);
+    ck_assert_int_eq(metric_store_tend(store, BEGIN_S), 0);
+    ck_assert_int_eq(metric_store_tend(store, BEGIN_S + 16 * DAY_S), 0);
+    ck_assert_uint_eq(count_with("task"), 0);
+    ck_assert_uint_eq(count_with("b"), 1);
+    ck_assert_uint_eq(count_with("all"), 2);
+    metric_store_close(store);
+    open_store();
+    ck_assert_uint_eq(count_with("a"), 1);
+}
+
 /* Six samples a minute of two decimals, of which a few bits vary. */
 TEST(a_day_of_a_task_takes_less_than_two_bytes_a_sample)
 {

@@ -3,8 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/api/render.h"
-
 /* ---- order */
 
 static int compare_dimensions(const Cloudwatch__Dimension *a, const Cloudwatch__Dimension *b)
@@ -140,38 +138,27 @@ bool metric_key_has(struct bytes key, const char *space, const char *dimension)
     return false;
 }
 
-static void add_dimension(Cloudwatch__Metric *metric, char *name, char *value)
-{
-    Cloudwatch__Dimension *dimension = mem_new(Cloudwatch__Dimension);
-
-    cloudwatch__dimension__init(dimension);
-    dimension->name = name;
-    dimension->value = value;
-    ADD(metric, dimensions, dimension);
-}
-
 bool metric_view(struct bytes key, struct metric_view *out)
 {
-    struct metric_view view = {.metric = CLOUDWATCH__METRIC__INIT};
+    Cloudwatch__Metric *metric = &out->metric;
     char *name, *value;
 
-    view.metric.namespace_ = next_text(&key);
-    view.metric.metric_name = next_text(&key);
-    view.unit = next_text(&key);
-    while (view.unit && (name = next_text(&key))) {
-        value = next_text(&key);
-        if (value)
-            add_dimension(&view.metric, name, value);
-    }
-    *out = view;
-    return view.unit != NULL;
-}
+    cloudwatch__metric__init(metric);
+    metric->namespace_ = next_text(&key);
+    metric->metric_name = next_text(&key);
+    metric->dimensions = out->list;
+    out->unit = next_text(&key);
+    while ((name = next_text(&key)) && (value = next_text(&key))) {
+        size_t at = metric->n_dimensions++;
 
-void metric_view_fini(struct metric_view *view)
-{
-    for (size_t i = 0; i < view->metric.n_dimensions; i++)
-        free(view->metric.dimensions[i]);
-    free(view->metric.dimensions);
+        if (at == METRIC_DIMENSIONS)
+            return false;
+        out->list[at] = &out->dimensions[at];
+        cloudwatch__dimension__init(out->list[at]);
+        out->list[at]->name = name;
+        out->list[at]->value = value;
+    }
+    return out->unit != NULL;
 }
 
 /* ---- checks */

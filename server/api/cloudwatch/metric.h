@@ -28,14 +28,14 @@ void metric_sort(size_t count, Cloudwatch__Dimension **dimensions);
 void metric_key(const Cloudwatch__Metric *metric, const char *unit, struct buffer *out);
 /* Is it the key of a metric in this namespace that has this dimension? */
 bool metric_key_has(struct bytes key, const char *space, const char *dimension);
-/* The metric and the unit of a key; they point into it, and into a list that metric_view_fini()
- * frees. False: it is none. */
+/* The metric and the unit of a key. They point into it, and into the view itself. */
 struct metric_view {
     Cloudwatch__Metric metric;
     const char *unit;
+    Cloudwatch__Dimension dimensions[METRIC_DIMENSIONS], *list[METRIC_DIMENSIONS];
 };
+/* False: it is no metric's key. */
 bool metric_view(struct bytes key, struct metric_view *out);
-void metric_view_fini(struct metric_view *view);
 
 /* Each unit that CloudWatch knows; NULL: there are no more. */
 const char *metric_unit(size_t index);

@@ -53,6 +53,26 @@ static bool fits(const struct metric_list *list, const Cloudwatch__Metric *metri
     return true;
 }
 
+static void add_word(const char **words, size_t *count, const char *word)
+{
+    if (word && *count < METRIC_LIST_WORDS)
+        words[(*count)++] = word;
+}
+
+size_t metric_list_words(const struct metric_list *list, const char *out[METRIC_LIST_WORDS])
+{
+    const Cloudwatch__ListMetricsRequest *request = list->request;
+    size_t count = 0;
+
+    for (size_t i = 0; i < request->n_dimensions; i++) {
+        add_word(out, &count, request->dimensions[i]->value);
+        add_word(out, &count, request->dimensions[i]->name);
+    }
+    add_word(out, &count, request->metric_name);
+    add_word(out, &count, request->namespace_);
+    return count;
+}
+
 /* ---- the page */
 
 /* Where a metric of this number is, or would be. */

@@ -19,6 +19,7 @@
 enum {
     METRICS_A_PAGE = 500,          /* As in AWS. */
     METRIC_LIST_BYTES = 512 << 10, /* Texts in one manager's answer, about. */
+    METRIC_LIST_WORDS = 22,        /* A namespace, a name, and ten dimensions with values. */
 };
 
 struct listed_metric {
@@ -40,6 +41,8 @@ bool metric_list_position(const char *token, uint64_t *out_after);
 /* Borrows the request, which is valid, until metric_list_end(). */
 void metric_list_begin(struct metric_list *list, const Cloudwatch__ListMetricsRequest *request,
                        uint64_t now_ms);
+/* Texts that every metric that fits has; borrowed from the request. Returns their number. */
+size_t metric_list_words(const struct metric_list *list, const char *out[METRIC_LIST_WORDS]);
 /* Copies what fits. The same metric may come again, as one that has several units does. */
 void metric_list_take(struct metric_list *list, const Cloudwatch__Metric *metric,
                       uint64_t newest_ms);

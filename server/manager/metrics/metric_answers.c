@@ -35,16 +35,17 @@ static void take_series(void *context, struct bytes key, uint32_t newest_s)
 
     if (metric_view(key, &view))
         metric_list_take(context, &view.metric, (uint64_t)newest_s * 1000);
-    metric_view_fini(&view);
 }
 
 static int list(struct metrics *metrics, const struct question *question, const void *request,
                 void *out)
 {
     struct metric_list *found = mem_new(struct metric_list);
+    const char *words[METRIC_LIST_WORDS];
 
     metric_list_begin(found, request, question->at_ms);
-    metric_store_each(metrics_store(metrics), take_series, found);
+    metric_store_each_with(metrics_store(metrics), words, metric_list_words(found, words),
+                           take_series, found);
     metric_list_end(found, out);
     free(found);
     return 0;

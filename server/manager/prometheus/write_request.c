@@ -208,11 +208,9 @@ bool write_request_add(struct write_request *request, struct bytes key,
                        const struct metric_set *set)
 {
     struct metric_view view;
-    bool is_new = !metric_view(key, &view) ||
-                  add_metric(request, &view, set, statistic_count(key, view.unit));
 
-    metric_view_fini(&view);
-    return is_new;
+    return !metric_view(key, &view) ||
+           add_metric(request, &view, set, statistic_count(key, view.unit));
 }
 
 void write_request_clear(struct write_request *request)

@@ -1,0 +1,164 @@
+/* What a request costs does not grow with the things that it is not about. Work is counted. */
+#include <stdatomic.h>
+
+#include "proto/codec/json.h"
+#include "proto/codec/message.h"
+#include "proto/task/task_network.h"
+#include "proto/vpc.pb-c.h"
+#include "server/api/cloudwatch/metric_list.h"
+#include "server/manager/metrics/metric_answers.h"
+#include "tests/unit/api_world.h"
+#include "tests/unit/cases.h"
+#include "tests/unit/scratch.h"
+
+static atomic_size_t rules_unpacked, metrics_seen;
+
+__typeof__(protobuf_c_message_unpack) __wrap_protobuf_c_message_unpack,
+    __real_protobuf_c_message_unpack;
+__typeof__(metric_list_take) __wrap_metric_list_take, __real_metric_list_take;
+
+ProtobufCMessage *__wrap_protobuf_c_message_unpack(const ProtobufCMessageDescriptor *type,
+                                                   ProtobufCAllocator *memory, size_t len,
+                                                   const uint8_t *packed)
+{
+    ProtobufCMessage *message = __real_protobuf_c_message_unpack(type, memory, len, packed);
+
+    rules_unpacked += type == &vpc__resource__descriptor && ((Vpc__Resource *)message)->rule;
+    return message;
+}
+
+void __wrap_metric_list_take(struct metric_list *list, const Cloudwatch__Metric *metric,
+                             uint64_t newest_ms)
+{
+    metrics_seen++;
+    __real_metric_list_take(list, metric, newest_ms);
+}
+
+/* ---- rules of security groups */
+
+#define FORM                                                                                       \
+    "POST / HTTP/1.1\r\nContent-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"        \
+    "Authorization: AWS4-HMAC-SHA256 Credential=AKID/20260801/us-east-1/ec2/aws4_request, "        \
+    "SignedHeaders=host, Signature=" HEX32 HEX32 "\r\nX-Amz-Date: 20260801T000000Z\r\n"
+#define P   "&IpPermissions.1."
+#define SSH P "IpProtocol=tcp" P "FromPort=22" P "ToPort=22"
+#define LAN P "IpRanges.1.CidrIp=10.0.0.0/8"
+
+enum { OTHER_RULES = 100 };
+
+static void ec2(const char *request)
+{
+    scope(text_free) char *body = mem_format("Version=2016-11-15&Action=%s", request);
+    struct reply reply = ask(FORM, body);
+
+    ck_assert_msg(reply.status == 200, "%s: %d %s", request, reply.status, reply.body);
+    free(reply.body);
+}
+
+static const char *const network_requests[] = {
+    "CreateSecurityGroup&GroupName=small&GroupDescription=d",
+    "AuthorizeSecurityGroupIngress&GroupName=small" SSH LAN,
+    "AuthorizeSecurityGroupEgress&GroupId=" DEFAULT_GROUP_ID SSH LAN,
+    "UpdateSecurityGroupRuleDescriptionsIngress&GroupName=small" SSH LAN,
+    "RevokeSecurityGroupIngress&GroupName=small" SSH LAN,
+    "CreateTags&ResourceId.1=" DEFAULT_GROUP_ID "&Tag.1.Key=a",
+    "DescribeSecurityGroups&GroupName.1=small",
+    "DescribeSecurityGroupRules&Filter.1.Name=group-id&Filter.1.Value.1=" DEFAULT_GROUP_ID,
+    "DescribeTags&Filter.1.Name=resource-id&Filter.1.Value.1=" DEFAULT_GROUP_ID,
+    "DeleteSecurityGroup&GroupName=small",
+    "CreateVpc&CidrBlock=10.0.0.0/16",
+    "DescribeVpcs",
+};
+
+TEST(the_rules_of_other_groups_are_not_unpacked, .in = "network")
+{
+    scope(buffer_fini) struct buffer large = {0};
+
+    world_raise_level(2);
+    ec2("CreateSecurityGroup&GroupName=large&GroupDescription=d");
+    buffer_append_text(&large, "AuthorizeSecurityGroupIngress&GroupName=large" SSH);
+    for (int i = 1; i <= OTHER_RULES; i++)
+        buffer_append_format(&large, P "IpRanges.%d.CidrIp=%d.0.0.0/8", i, i);
+    ec2(buffer_text(&large));
+    for (int i = 0; i < ROWS(network_requests); i++) {
+        rules_unpacked = 0;
+        ec2(network_requests[i]);
+        ck_assert_msg(rules_unpacked < OTHER_RULES / 4, "%s: %zu rules", network_requests[i],
+                      (size_t)rules_unpacked);
+    }
+}
+
+CASE("network", .set_up = world_open, .tear_down = world_close);
+
+/* ---- metrics */
+
+enum { METRICS = 1000 };
+
+static struct metrics *metrics;
+
+static void *parse(const ProtobufCMessageDescriptor *type, const char *json)
+{
+    ProtobufCMessage *message = NULL;
+    Command__Problem *problem = NULL;
+
+    ck_assert_int_eq(json_parse(type, (struct bytes){json, strlen(json)}, &message, &problem), 0);
+    return message;
+}
+
+static void put_metrics(void)
+{
+    const struct metrics_config config = {.manager_dir = scratch, .most_bytes = 64 << 20};
+
+    scratch_make();
+    ck_assert_int_eq(metrics_open(&config, &metrics), 0);
+    for (int i = 0; i < METRICS; i++) {
+        scope(text_free) char *json =
+            mem_format("{\"Namespace\":\"n%d\",\"MetricData\":[{\"MetricName\":\"m%d\",\"Value\":1,"
+                       "\"Dimensions\":[{\"Name\":\"host\",\"Value\":\"h%d\"},"
+                       "{\"Name\":\"d%d\",\"Value\":\"host\"}]}]}",
+                       i % 100, i % 250, i, i % 500);
+        scope(message_free) ProtobufCMessage *request =
+            parse(&cloudwatch__put_metric_data_request__descriptor, json);
+
+        ck_assert_int_eq(metrics_keep(metrics, (void *)request, (uint64_t)time(NULL) * 1000), 0);
+    }
+}
+
+static void remove_metrics(void)
+{
+    metrics_close(metrics);
+    scratch_remove();
+}
+
+static const struct {
+    const char *request;
+    size_t listed, seen;
+} listings[] = {
+    {"{\"Namespace\":\"n7\"}", 10, 10},
+    {"{\"MetricName\":\"m7\"}", 4, 4},
+    {"{\"Namespace\":\"n7\",\"MetricName\":\"m7\"}", 2, 2},
+    {"{\"Dimensions\":[{\"Name\":\"host\",\"Value\":\"h7\"}]}", 1, 1},
+    {"{\"Dimensions\":[{\"Name\":\"host\"},{\"Name\":\"d7\"}]}", 2, 2},
+    {"{\"MetricName\":\"absent\"}", 0, 0},
+    {"{\"MetricName\":\"h7\"}", 0, 1},
+    {"{}", METRICS_A_PAGE, METRICS},
+};
+
+TEST(only_the_metrics_that_may_fit_are_looked_at, .in = "metrics", .rows = ROWS(listings))
+{
+    scope(message_free) ProtobufCMessage *request =
+        parse(&cloudwatch__list_metrics_request__descriptor, listings[_i].request);
+    scope(buffer_fini) struct buffer packed = {0}, answer = {0};
+    struct question question = {"cloudwatch.ListMetrics", .at_ms = (uint64_t)time(NULL) * 1000};
+    Cloudwatch__ListMetricsResponse *page;
+
+    question_answer(request, &packed);
+    question.request = (struct bytes){packed.base, packed.len};
+    ck_assert_int_eq(metric_answers(metrics, &question, &answer), 0);
+    page = cloudwatch__list_metrics_response__unpack(NULL, answer.len, answer.base);
+    ck_assert_uint_eq(page->n_metrics, listings[_i].listed);
+    ck_assert_uint_eq(metrics_seen, listings[_i].seen);
+    message_free(&page->base);
+}
+
+CASE("metrics", .set_up = put_metrics, .tear_down = remove_metrics);
