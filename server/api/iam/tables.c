@@ -57,10 +57,7 @@ int table_identity_count(struct txn *txn, State__IdentityKind kind, size_t *out)
 
 int table_managed_policy_count(struct txn *txn, size_t *out)
 {
-    struct key from = {.len = 0};
-
-    *out = 0;
-    return err_up(record_walk(txn, TABLE_MANAGED_POLICY, &from, 0, count_one, out));
+    return err_up(txn_count(txn, TABLE_MANAGED_POLICY, out));
 }
 
 /* ---- users, groups and roles */

@@ -59,18 +59,12 @@ static int meet_known(struct apply *a, const State__Topic *topic,
     return 0;
 }
 
-static int count_topic(void *context, const State__Topic *topic)
-{
-    (void)topic;
-    return ++*(size_t *)context < LIMIT_TOPICS ? WALK_ON : WALK_STOP;
-}
-
 static int add_topic(struct apply *a, const Sns__CreateTopicRequest *request)
 {
     scope(topic_record_free) State__Topic *topic = mem_new(State__Topic);
     const struct attribute_list list = {&topic->attributes, &topic->n_attributes};
     size_t count = 0;
-    int r = table_topics(a->txn, "", count_topic, &count);
+    int r = txn_count(a->txn, TABLE_TOPIC, &count);
 
     state__topic__init(topic);
     if (r == 0 && count >= LIMIT_TOPICS)

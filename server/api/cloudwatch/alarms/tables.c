@@ -29,19 +29,9 @@ int table_alarm(struct txn *txn, const char *name, State__Alarm **out)
     return r > 0 ? TABLE_ABSENT : err_up(r);
 }
 
-static int count_one(void *context, struct txn *txn, struct bytes key, struct bytes value)
-{
-    (void)txn, (void)key, (void)value;
-    ++*(size_t *)context;
-    return 0;
-}
-
 int table_alarm_count(struct txn *txn, size_t *out)
 {
-    const struct key from = {0};
-
-    *out = 0;
-    return err_up(record_walk(txn, TABLE_ALARM, &from, 0, count_one, out));
+    return err_up(txn_count(txn, TABLE_ALARM, out));
 }
 
 struct alarm_walk {

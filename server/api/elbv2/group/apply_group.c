@@ -10,17 +10,10 @@ static int refuse(struct apply *a, const char *obstacle)
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "%s", obstacle);
 }
 
-static int count_group(void *context, const State__TargetGroup *record)
-{
-    (void)record;
-    ++*(size_t *)context;
-    return 0;
-}
-
 static int check_room(struct apply *a)
 {
     size_t count = 0;
-    int r = table_target_groups(a->txn, 0, count_group, &count);
+    int r = txn_count(a->txn, TABLE_TARGET_GROUP, &count);
 
     if (r < 0)
         return err_up(r);
