@@ -1,4 +1,5 @@
-/* What a request costs does not grow with the things that it is not about. Work is counted. */
+/* What a request costs does not grow with the things that it is not about, which is shown by
+ * counting work; and quotas end what would grow without end. */
 #include <stdatomic.h>
 
 #include "proto/codec/json.h"
@@ -7,8 +8,10 @@
 #include "proto/vpc.pb-c.h"
 #include "server/api/cloudwatch/metric_list.h"
 #include "server/manager/metrics/metric_answers.h"
+#include "storage/record.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/request_begins.h"
 #include "tests/unit/scratch.h"
 
 static atomic_size_t rules_unpacked, metrics_seen;
@@ -70,7 +73,7 @@ static const char *const network_requests[] = {
     "DescribeVpcs",
 };
 
-TEST(the_rules_of_other_groups_are_not_unpacked, .in = "network")
+TEST(the_rules_of_other_groups_are_not_unpacked, .in = "world")
 {
     scope(buffer_fini) struct buffer large = {0};
 
@@ -88,7 +91,113 @@ TEST(the_rules_of_other_groups_are_not_unpacked, .in = "network")
     }
 }
 
-CASE("network", .set_up = world_open, .tear_down = world_close);
+CASE("world", .set_up = world_open, .tear_down = world_close);
+
+/* ---- quotas */
+
+#define CODE_DEPLOY "CodeDeploy_20141006."
+#define CLOUD_MAP   "Route53AutoNaming_v20170314."
+
+/* In a request # stands for a digit, and @ for a namespace's id. */
+static const struct {
+    enum table table;
+    size_t most;
+    const char *target, *request, *error;
+} quotas[] = {
+    {TABLE_CERTIFICATE, 10000, "CertificateManager.ImportCertificate",
+     "{'Certificate':'" CERTIFICATE "','PrivateKey':'" CERTIFICATE_KEY "'}",
+     "LimitExceededException"},
+    {TABLE_CODE_APPLICATION, 10000, CODE_DEPLOY "CreateApplication",
+     "{'applicationName':'a#','computePlatform':'ECS'}", "ApplicationLimitExceededException"},
+    {TABLE_DEPLOYMENT_GROUP, 10000, CODE_DEPLOY "CreateDeploymentGroup",
+     "{'applicationName':'shop','deploymentGroupName':'g#','serviceRoleArn':'r',"
+     "'ecsServices':[{'clusterName':'default','serviceName':'web'}],'loadBalancerInfo':"
+     "{'targetGroupPairInfoList':[{'targetGroups':[{'name':'a'},{'name':'b'}],"
+     "'prodTrafficRoute':{'listenerArns':['arn:aws:elasticloadbalancing:us-east-1:000000000000:"
+     "listener/app/l/0000000000000001/0000000000000002']}}]}}",
+     "DeploymentGroupLimitExceededException"},
+    {TABLE_LOG_GROUP, 100000, "Logs_20140328.CreateLogGroup", "{'logGroupName':'g#'}",
+     "LimitExceededException"},
+    {TABLE_PARAMETER, 100000, "AmazonSSM.PutParameter", "{'Name':'p#','Value':'v','Type':'String'}",
+     "ParameterLimitExceeded"},
+    {TABLE_REGISTRY, 50000, CLOUD_MAP "CreateService", "{'Name':'s#','NamespaceId':'@'}",
+     "ResourceLimitExceeded"},
+    {TABLE_REPOSITORY, 100000, "AmazonEC2ContainerRegistry_V20150921.CreateRepository",
+     "{'repositoryName':'r#'}", "LimitExceededException"},
+    {TABLE_SECRET, 50000, "secretsmanager.CreateSecret", "{'Name':'s#'}", "LimitExceededException"},
+};
+
+static char namespace_id[64];
+
+/* The answer's body. Gives. */
+static char *call(const char *target, const char *request, char digit)
+{
+    scope(text_free) char *head =
+        mem_format("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION "X-Amz-Target: %s\r\n", target);
+    scope(buffer_fini) struct buffer body = {0};
+
+    for (const char *c = request; *c; c++) {
+        if (*c == '@')
+            buffer_append_text(&body, namespace_id);
+        else
+            buffer_append(&body, *c == '#' ? &digit : *c == '\'' ? "\"" : c, 1);
+    }
+    return ask(head, buffer_text(&body)).body;
+}
+
+static void make_parents(void)
+{
+    scope(text_free) char *listed = NULL;
+
+    free(call(CODE_DEPLOY "CreateApplication", "{'applicationName':'shop','computePlatform':'ECS'}",
+              0));
+    free(call(CLOUD_MAP "CreateHttpNamespace", "{'Name':'n'}", 0));
+    listed = call(CLOUD_MAP "ListNamespaces", "{}", 0);
+    ck_assert_int_eq(sscanf(strstr(listed, "\"ns-"), "\"%63[^\"]", namespace_id), 1);
+}
+
+/* Adds or removes keys without records, which come before all others. */
+static void resize(enum table table, size_t wanted)
+{
+    static uint64_t added;
+    struct txn *txn;
+    struct key key;
+    size_t count;
+    int r;
+
+    ck_assert_int_eq(env_write(world.env, &txn), 0);
+    for (r = txn_count(txn, table, &count); r == 0 && count < wanted; count++) {
+        key_seq(&key, added++);
+        r = record_mark(txn, table, &key);
+    }
+    for (; r == 0 && count > wanted; count--) {
+        key_seq(&key, --added);
+        r = record_drop(txn, table, &key);
+    }
+    ck_assert_int_eq(r, 0);
+    ck_assert_int_eq(txn_commit(txn), 0);
+}
+
+static void ck_assert_full(int row, char digit, bool is_full)
+{
+    scope(text_free) char *answer = call(quotas[row].target, quotas[row].request, digit);
+    scope(text_free) char *error = mem_format("\"%s\"", quotas[row].error);
+
+    ck_assert_msg((strstr(answer, error) != NULL) == is_full, "%c: %s", digit, answer);
+}
+
+TEST(quotas_hold_from_level_3_on, .in = "world", .rows = ROWS(quotas))
+{
+    world_raise_level(2);
+    make_parents();
+    resize(quotas[_i].table, quotas[_i].most);
+    ck_assert_full(_i, '1', false);
+    world_raise_level(3);
+    resize(quotas[_i].table, quotas[_i].most);
+    ck_assert_full(_i, '2', true);
+    resize(quotas[_i].table, quotas[_i].most - 1);
+    ck_assert_full(_i, '3', false);
+}
 
 /* ---- metrics */
 

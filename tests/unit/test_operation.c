@@ -8,6 +8,7 @@
 #include "tests/unit/cases.h"
 
 #define DOCUMENT TESTS_DIR "/../docs/operations.md"
+#define LIMITS   TESTS_DIR "/../docs/limits.md"
 
 enum { LINE_CHARS = 200, NAMED_MOST = 40 };
 
@@ -193,10 +194,10 @@ static char *make_document(void)
     return (char *)out.base;
 }
 
-static char *read_document(void)
+static char *read_document(const char *path)
 {
     struct buffer out = {0};
-    FILE *file = fopen(DOCUMENT, "r");
+    FILE *file = fopen(path, "r");
     int c;
 
     while (file && (c = fgetc(file)) != EOF)
@@ -209,7 +210,7 @@ static char *read_document(void)
 
 TEST(the_document_has_them_all)
 {
-    char *expected = make_document(), *found = read_document();
+    char *expected = make_document(), *found = read_document(DOCUMENT);
 
     if (getenv("CAIS_WRITE_DOCUMENT")) {
         FILE *file = fopen(DOCUMENT, "w");
@@ -224,6 +225,59 @@ TEST(the_document_has_them_all)
     }
     free(expected);
     free(found);
+}
+
+/* ---- docs/limits.md */
+
+static bool begins_with_one(const char *name, const char *const *verbs)
+{
+    while (*verbs && strncmp(name, *verbs, strlen(*verbs)) != 0)
+        verbs++;
+    return *verbs != NULL;
+}
+
+/* The others change what is there, or add tags, which have one limit for all. */
+static bool creates(const struct operation *operation, const char *name)
+{
+    static const char *const creating[] = {"Add",      "Allocate", "Create", "Import", "Put",
+                                           "Register", "Run",      "Start",  NULL};
+    static const char *const others[] = {"Update",
+                                         "Set",
+                                         "Delete",
+                                         "Tag",
+                                         "AddTags",
+                                         "CreateTags",
+                                         "PutImageTagMutability",
+                                         "PutRetentionPolicy",
+                                         NULL};
+
+    return !begins_with_one(name, others) && (operation->grows || begins_with_one(name, creating));
+}
+
+static bool has_row(const char *document, const char *service, const char *name)
+{
+    scope(text_free) char *start = mem_format("\n| `%s` |", service);
+    scope(text_free) char *quoted = mem_format("`%s`", name);
+
+    for (const char *row = document; (row = strstr(row, start)); row++)
+        if (memmem(row, strcspn(row + 1, "\n"), quoted, strlen(quoted)))
+            return true;
+    return false;
+}
+
+TEST(whatever_can_be_created_has_a_stated_limit)
+{
+    scope(text_free) char *document = read_document(LIMITS);
+    scope(buffer_fini) struct buffer missing = {0};
+    const struct operation *operation;
+
+    for (size_t i = 0; (operation = operation_at(i)); i++) {
+        const char *name = operation->name + strlen(operation->api->prefix);
+
+        if (creates(operation, name) && !has_row(document, operation->api->service, name))
+            buffer_append_format(&missing, " %s", operation->name);
+    }
+    ck_assert_msg(missing.len == 0, "docs/limits.md lacks%s", buffer_text(&missing));
 }
 
 TEST(a_request_names_the_first_operation_that_takes_it)

@@ -8,6 +8,7 @@
 #include "server/api/acm/names.h"
 #include "server/api/acm/tables_write.h"
 #include "server/api/acm/uses.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 enum { USERS_NAMED = 5 }; /* Of the load balancers that use a certificate. */
@@ -161,8 +162,10 @@ static int import(struct apply *a, const Command__ChangeCertificate *body)
             r = check_successor(a, record->terms, body->terms);
     } else if (r == 0) {
         record = new_certificate(a, body->id);
-        r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
-                     request->n_tags);
+        r = quota_check(a, TABLE_CERTIFICATE);
+        if (r == 0)
+            r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
+                         request->n_tags);
     }
     if (r == 0)
         r = apply_settings(a, &settings);

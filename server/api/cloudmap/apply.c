@@ -12,6 +12,7 @@
 #include "server/api/cloudmap/tables_write.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 enum {
@@ -358,6 +359,9 @@ static int create_service(struct apply *a, const Discovery__CreateServiceRequest
     r = table_registry_by_name(a->txn, within->seq, request->name, &record);
     if (r <= 0)
         return r < 0 ? err_up(r) : out_up(meet_registry(a, record, request->creator_request_id));
+    r = quota_check(a, TABLE_REGISTRY);
+    if (r != 0)
+        return out_up(r);
     record = registry_new(a, within, request);
     r = tags_put(a, &(struct tag_list){&record->tags, &record->n_tags}, request->tags,
                  request->n_tags);

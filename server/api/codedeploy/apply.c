@@ -10,6 +10,7 @@
 #include "server/api/codedeploy/group.h"
 #include "server/api/codedeploy/names.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 enum { UUID_CHARS = 36 };
@@ -59,6 +60,8 @@ static int create_application(struct apply *a, const Command__ChangeCodeDeploy *
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_APPLICATION_NAME,
                             "The application has no valid name.");
     r = check_free(a, request->application_name);
+    if (r == 0)
+        r = quota_check(a, TABLE_CODE_APPLICATION);
     if (r != 0)
         return out_up(r);
     record.name = request->application_name;
@@ -230,6 +233,8 @@ static int create_group(struct apply *a, const Command__ChangeCodeDeploy *body)
 
     if (r == 0)
         r = check_free_group(a, application, request->deployment_group_name);
+    if (r == 0)
+        r = quota_check(a, TABLE_DEPLOYMENT_GROUP);
     if (r != 0)
         return out_up(r);
     record = mem_new(State__DeploymentGroup);

@@ -7,6 +7,7 @@
 #include "server/api/ecr/describe.h"
 #include "server/api/ecr/names.h"
 #include "server/api/ecr/tables_write.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -55,6 +56,9 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
                             "The repository with name '%s' already exists in the registry with id "
                             "'%s'",
                             name, settings->account);
+    r = quota_check(a, TABLE_REPOSITORY);
+    if (r != 0)
+        return out_up(r);
     record = mem_new(State__Repository);
     state__repository__init(record);
     text_set(&record->name, name);

@@ -8,6 +8,7 @@
 #include "server/api/logs/retention.h"
 #include "server/api/logs/tables_write.h"
 #include "server/api/state/apply_internal.h"
+#include "server/api/state/quota.h"
 
 static int find(struct apply *a, const char *name, State__LogGroup **out)
 {
@@ -96,6 +97,9 @@ static int create(struct apply *a, const Logs__CreateLogGroupRequest *request)
     if (r == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_EXISTS,
                             "The specified log group already exists");
+    r = quota_check(a, TABLE_LOG_GROUP);
+    if (r != 0)
+        return out_up(r);
     record = mem_new(State__LogGroup);
     state__log_group__init(record);
     text_set(&record->name, request->log_group_name);

@@ -10,6 +10,7 @@
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/secretsmanager/tables_write.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 #define DAY_MS (UINT64_C(24) * 60 * 60 * 1000)
@@ -179,6 +180,9 @@ static int create(struct apply *a, const Command__ChangeSecret *body)
     if (r <= 0)
         return r < 0 ? err_up(r)
                      : out_up(meet_known(a, secret, request->client_request_token, &put));
+    r = quota_check(a, TABLE_SECRET);
+    if (r != 0)
+        return out_up(r);
     secret = new_secret(a, request, body->suffix);
     r = tags_put(a, &(struct tag_list){&secret->tags, &secret->n_tags}, request->tags,
                  request->n_tags);

@@ -7,6 +7,7 @@
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"
 #include "server/api/ssm/tables_write.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tags.h"
 
 static inline void parameter_free(State__Parameter *parameter)
@@ -44,7 +45,7 @@ static int make(struct apply *a, const Parameters__PutParameterRequest *request,
     state__parameter__init(parameter);
     text_set(&parameter->name, request->name);
     *out = parameter;
-    return 0;
+    return out_up(quota_check(a, TABLE_PARAMETER));
 }
 
 /* An existing parameter is replaced only if the request says so. */

@@ -1,0 +1,39 @@
+#include "server/api/state/quota.h"
+
+#include "proto/base/must.h"
+
+#define LIMIT_EXCEEDED "LimitExceededException"
+
+/* Apply goes by these, so a change of one needs a level. */
+static const struct quota {
+    size_t most;
+    const char *things, *error;
+} quotas[TABLE_COUNT] = {
+    [TABLE_CERTIFICATE] = {10000, "certificates", LIMIT_EXCEEDED},
+    [TABLE_CODE_APPLICATION] = {10000, "applications", "ApplicationLimitExceededException"},
+    [TABLE_DEPLOYMENT_GROUP] = {10000, "deployment groups",
+                                "DeploymentGroupLimitExceededException"},
+    [TABLE_LOG_GROUP] = {100000, "log groups", LIMIT_EXCEEDED},
+    [TABLE_PARAMETER] = {100000, "parameters", "ParameterLimitExceeded"},
+    [TABLE_REGISTRY] = {50000, "services of Cloud Map", "ResourceLimitExceeded"},
+    [TABLE_REPOSITORY] = {100000, "repositories", LIMIT_EXCEEDED},
+    [TABLE_SECRET] = {50000, "secrets", LIMIT_EXCEEDED},
+};
+
+int quota_check(struct apply *a, enum table table)
+{
+    const struct quota *quota = &quotas[table];
+    uint32_t level;
+    size_t count = 0;
+    int r = apply_level(a, &level);
+
+    must(quota->most > 0);
+    if (r == 0)
+        r = txn_count(a->txn, table, &count);
+    if (r < 0 || level < LEVEL_QUOTAS || count < quota->most)
+        return err_up(r);
+    apply_problem(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
+                  "There may be %zu %s. Delete one first.", quota->most, quota->things);
+    text_set(&a->result->problem->name, quota->error);
+    return APPLY_REFUSED;
+}
