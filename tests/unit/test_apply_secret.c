@@ -3,6 +3,7 @@
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/tables.h"
 #include "tests/unit/apply_world.h"
+#include "tests/unit/target_world.h"
 
 #define TOKEN "0123456789abcdef0123456789abcde"
 #define DAY   (UINT64_C(24) * 60 * 60 * 1000)
@@ -212,6 +213,31 @@ TEST(a_deleted_secret_can_be_restored_until_it_is_gone)
     ck_assert_int_eq(table_secret(w.txn, "db", &record), TABLE_ABSENT);
     CHANGE(RESTORE_SECRET, restore_secret, &restore);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, SECRET_NOT_FOUND);
+}
+
+/* Finding them reads all secrets, and Expire follows Expire while tasks are due. */
+TEST(secrets_are_forgotten_after_the_last_task, .rows = 2)
+{
+    State__Secret *record = NULL;
+    uint64_t worker, service;
+
+    bootstrap(2 + (uint32_t)_i);
+    create_cluster("default");
+    register_definition("web", 1, 10, 0);
+    worker = register_worker(1, "default", 1024, 1024, 1);
+    service = create_service("web", "web", 2, 0);
+    place_tasks(service, 1, 1, 2, worker);
+    for (unsigned task = 1; task <= 2; task++)
+        report(worker, task, STATE__TASK_STATE__TASK_STOPPED, w.now_ms, w.now_ms, "");
+    create("db", TOKEN "1", "one");
+    delete_secret("db", 7, false);
+    w.now_ms += 7 * DAY;
+    expire(w.now_ms, 0, 1);
+    ck_assert(w.result->goes_on);
+    ck_assert_int_eq(table_secret(w.txn, "db", &record), _i == 0 ? TABLE_ABSENT : 0);
+    state__secret__free_unpacked(record, NULL);
+    expire(w.now_ms, 0, 1);
+    ck_assert_int_eq(table_secret(w.txn, "db", &record), TABLE_ABSENT);
 }
 
 TEST(what_is_deleted_at_once_is_gone_at_once)

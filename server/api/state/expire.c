@@ -3,6 +3,7 @@
 
 #include "server/api/operator/api.h"
 #include "server/api/state/apply_internal.h"
+#include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 
 enum {
@@ -97,6 +98,16 @@ static int forget_workers(struct apply *a, const Command__Expire *body, size_t l
     return err_up(r);
 }
 
+/* This reads every secret, so it is left to the last of the commands that follow each other while
+ * tasks are due. */
+static int forget_secrets(struct apply *a, const struct due *due)
+{
+    uint32_t level = 0;
+    int r = due->more ? apply_level(a, &level) : 0;
+
+    return err_up(r < 0 || level >= LEVEL_QUOTAS ? r : secrets_forget(a, due->limit));
+}
+
 int apply_expire(struct apply *a, const void *message)
 {
     const Command__Expire *body = message;
@@ -110,7 +121,7 @@ int apply_expire(struct apply *a, const void *message)
     if (r == 0)
         r = join_tokens_forget(a, body->tokens_before_ms, (uint32_t)due.limit);
     if (r == 0)
-        r = secrets_forget(a, due.limit);
+        r = forget_secrets(a, &due);
     if (r == 0)
         r = forget_workers(a, body, due.limit);
     a->result->goes_on = due.more;
