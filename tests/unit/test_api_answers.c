@@ -208,7 +208,6 @@ static const struct step dialogs[][STEPS_MAX] = {
           FAILS(400, "InvalidParameterValue")),
      STEP(EC2, "Action=DescribeVpcs&DryRun=true", FAILS(412, "DryRunOperation"))},
     {STEP(LOGS("CreateLogGroup"), "{'logGroupName':'g'}"),
-     STEP(LOGS("DescribeLogGroups"), "{}", .has = "'storedBytes':0"),
      STEP(LOGS("ListTagsLogGroup"), "{'logGroupName':'g'}", .has = "'tags':{}")},
     {STEP(SQS("CreateQueue"), "{'QueueName':'q.fifo','Attributes':{'FifoQueue':'true'}}",
           .keep = "'QueueUrl':'"),

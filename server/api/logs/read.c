@@ -21,7 +21,6 @@ static Logs__LogGroup *group_new(const State__Settings *settings, const State__L
     if (record->retention_days > 0)
         SET(group, retention_in_days, (int32_t)record->retention_days);
     SET(group, metric_filter_count, (int32_t)record->n_metric_filters);
-    SET(group, stored_bytes, 0); /* The tables do not know it. */
     group->log_group_arn = log_group_arn(settings, record->name);
     group->arn = mem_format("%s:*", group->log_group_arn);
     group->log_group_class = mem_string("STANDARD");
