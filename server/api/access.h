@@ -57,6 +57,7 @@ struct access {
     const char *created; /* The ARN of what is created, if the action is about something else. */
     char *const *wanted; /* The condition keys that the policies name; NULL: any may be. */
     size_t wanted_count;
+    bool lacks_definition; /* The call starts a task definition that these tables do not have. */
 };
 
 /* Says what a call needs, by the functions below. Returns 0 or -errno. */

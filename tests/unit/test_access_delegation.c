@@ -69,6 +69,57 @@ TEST(who_starts_tasks_passes_their_roles)
     close_access();
 }
 
+static void *run_late(void *context)
+{
+    (void)context;
+    return call_as(&eve, "ecs:RunTask", "{'task_definition':'late:1'}");
+}
+
+/* The definition is registered when the call has been checked, and is on its way to the core. */
+static json_t *race_with_registration(void)
+{
+    static const char definition[] = "{\"family\":\"late\",\"taskRoleArn\":\"web\","
+                                     "\"containerDefinitions\":[{\"name\":\"a\",\"image\":\"i\","
+                                     "\"memory\":64}]}";
+    const struct operation *operation = operation_named("RegisterTaskDefinition");
+    scope(message_free) ProtobufCMessage *request = NULL;
+    Command__Problem *problem = NULL;
+    int submitted = world.submitted;
+    pthread_t client;
+    void *answer;
+
+    ck_assert_int_eq(json_parse(operation->request, (struct bytes){definition, strlen(definition)},
+                                &request, &problem),
+                     0);
+    world_hold(true);
+    ck_assert_int_eq(pthread_create(&client, NULL, run_late, NULL), 0);
+    world_await(&world.submitted, submitted + 1);
+    command__command_result__free_unpacked(
+        world_write(&(struct call){.operation = operation, .request = request}), NULL);
+    world_hold(false);
+    ck_assert_int_eq(pthread_join(client, &answer), 0);
+    return answer;
+}
+
+static const struct {
+    const char *denied_role, *error;
+} races[] = {{"web", PASS("web")}, {"fetch", NULL}};
+
+TEST(a_definition_that_comes_after_the_check_is_checked_too, .rows = ROWS(races))
+{
+    scope(json_decref) json_t *answer = NULL;
+
+    open_access();
+    eve_may(ALLOW_ALL ",{'Effect':'Deny','Action':'iam:PassRole','Resource':'" IAM_ARN "role/%s'}",
+            races[_i].denied_role);
+    refused_as(&eve, "ecs:RunTask", "{'task_definition':'late:1'}", "TaskDefinition not found.");
+    answer = race_with_registration();
+    ck_assert_int_eq(number_at(answer, "status"), races[_i].error ? 400 : 200);
+    if (races[_i].error)
+        ck_assert_ptr_nonnull(strstr(error_text(answer), races[_i].error));
+    close_access();
+}
+
 TEST(overrides_fetch_nothing_that_the_caller_may_not_read)
 {
     open_access();

@@ -43,6 +43,16 @@ static int find_definition(struct access *access, const char *text, const char *
     return 0;
 }
 
+/* The same for one that the call starts: unless it is found, its roles cannot be checked. */
+static int find_started(struct access *access, const char *text, const char **out_arn,
+                        State__TaskDefinition **out)
+{
+    int r = find_definition(access, text, out_arn, out);
+
+    access->lacks_definition = !*out && strcmp(*out_arn, "*") != 0;
+    return err_up(r);
+}
+
 static const ProtobufCMessage *request_part(const struct access *access, const char *name)
 {
     const ProtobufCFieldDescriptor *field =
@@ -154,7 +164,7 @@ int access_definition_roles(struct access *access, const char *text)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *arn;
-    int r = text ? find_definition(access, text, &arn, &definition) : 0;
+    int r = text ? find_started(access, text, &arn, &definition) : 0;
 
     return r < 0 ? err_up(r) : err_up(pass_roles(access, NULL, definition));
 }
@@ -235,7 +245,7 @@ int access_run_task(struct access *access)
     const ProtobufCMessage *overrides = request_part(access, "overrides");
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *arn;
-    int r = find_definition(access, access_member(access, "task_definition"), &arn, &definition);
+    int r = find_started(access, access_member(access, "task_definition"), &arn, &definition);
 
     if (r == 0)
         r = access_ecs_request_keys(access);

@@ -32,6 +32,7 @@ struct judging {
     struct audit_record *record; /* NULL: none is wanted. */
     bool only_identifies;        /* The call was refused already. */
     bool was_stale;              /* The tables that were read lacked an answered write. */
+    bool lacks_definition;
     Command__Problem *problem;
 };
 
@@ -324,6 +325,7 @@ static void judge(void *context)
     if (r == 0)
         r = judge_in(judging, txn);
     judging->was_stale = r == 0 && needs_judging(judging) && tables_read_was_stale(txn);
+    judging->lacks_definition = needs_judging(judging) && judging->access.lacks_definition;
     for (size_t i = 0; i < judging->session_count; i++)
         policy_free((struct policy *)(uintptr_t)judging->session_policies[i].policy);
     access_fini(&judging->access);
@@ -377,6 +379,7 @@ static Command__Problem *judge_call(struct exchange *exchange, const Sts__Sessio
         principals_keep(principals, judging.fresh);
     principal_free(judging.fresh);
     principal_free(judging.kept);
+    exchange->lacks_definition = judging.lacks_definition;
     *out_was_stale = judging.was_stale;
     return judging.problem;
 }

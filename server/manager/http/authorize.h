@@ -13,7 +13,7 @@
 #include "server/manager/http/http_internal.h"
 
 /* Why exchange->caller may not make this request, or NULL. Gives. session: the caller's, or NULL.
- */
+ * A request must not be submitted while this leaves exchange->lacks_definition set. */
 Command__Problem *authorize(struct exchange *exchange, const Sts__Session *session,
                             const ProtobufCMessage *request);
 

@@ -113,8 +113,9 @@ struct exchange {
     struct caller caller;
     Sts__Session *session; /* The caller's, until the core has the call; or NULL. */
     struct waiting *waiting;
-    ProtobufCMessage *asked;     /* Of a refused call; of one that OPERATION_COMPOSES, for which */
+    ProtobufCMessage *asked;     /* Not submitted; of one that OPERATION_COMPOSES, for which */
     unsigned steps;              /* so many requests were made until now. */
+    bool lacks_definition;       /* As authorize() found it last (struct access). */
     struct audit_record *record; /* NULL: this call is not recorded, or was already (recorded.h). */
     struct carrier *carrier;     /* Of a session, until the connection is upgraded; or NULL. */
 

@@ -208,16 +208,14 @@ static char *origin_of(const struct exchange *exchange)
 
 /* Under overload each user, role or key has a share of each API. */
 static struct fair_item share_of(const struct exchange *exchange, const struct operation *operation,
-                                 const ProtobufCMessage *request)
+                                 const ProtobufCMessage *write)
 {
     char name[2 * LIMIT_NAME_CHARS];
 
     snprintf(name, sizeof name, "%s %d %s", operation->api ? operation->api->service : "",
              (int)exchange->caller.kind, exchange->caller.name);
     return (struct fair_item){.caller = text_hash(name) | 1,
-                              .bytes = request && operation_writes(operation)
-                                           ? protobuf_c_message_get_packed_size(request)
-                                           : 0};
+                              .bytes = write ? protobuf_c_message_get_packed_size(write) : 0};
 }
 
 bool exchange_submit(struct exchange *exchange, const struct operation *operation,
@@ -225,7 +223,7 @@ bool exchange_submit(struct exchange *exchange, const struct operation *operatio
 {
     struct api *api = exchange->api;
     struct waiting *waiting = mem_new(struct waiting);
-    bool closing;
+    bool writes = request && operation_writes(operation), closing;
 
     if (secret)
         memcpy(waiting->secret, secret, sizeof waiting->secret);
@@ -243,15 +241,15 @@ bool exchange_submit(struct exchange *exchange, const struct operation *operatio
         MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
             ->connect_fd;
     waiting->call = (struct call){.operation = operation,
-                                  .write = operation_writes(operation),
-                                  .stale = stale && !operation_writes(operation),
+                                  .write = writes,
+                                  .stale = stale && !writes,
                                   .request = request,
                                   .collect = waiting_collect,
                                   .done = waiting_done,
                                   .is_abandoned = waiting_is_abandoned,
                                   .wall_ms = core_loop_wall_ms(),
                                   .owner = api,
-                                  .share = share_of(exchange, operation, request)};
+                                  .share = share_of(exchange, operation, writes ? request : NULL)};
     list_init(&waiting->call.link);
     list_init(&waiting->link);
     drop_body(exchange); /* The request says it all. */

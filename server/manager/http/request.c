@@ -238,11 +238,37 @@ static enum MHD_Result answer_throttled(struct exchange *exchange)
                        NULL);
 }
 
+/* Takes request. One whose task definition is missing here may meet it in apply, with roles that
+ * nobody has checked. So it waits for a linearizable read, and for authorize_again(). */
+static enum MHD_Result submit(struct exchange *exchange, ProtobufCMessage *request,
+                              const char *secret)
+{
+    bool is_held = exchange->operation->compose || exchange->lacks_definition;
+
+    exchange->asked = is_held ? steal(request) : NULL;
+    return exchange_submit(exchange, exchange->operation, request,
+                           !is_held && wants_stale(exchange), secret)
+               ? MHD_YES
+               : MHD_NO; /* Closing. */
+}
+
+static enum MHD_Result authorize_again(struct exchange *exchange)
+{
+    scope(problem_free) Command__Problem *problem = NULL;
+
+    exchange->session = steal(exchange->waiting->session);
+    problem = authorize(exchange, exchange->session, exchange->asked);
+    if (!problem && exchange->lacks_definition)
+        problem = problem_new(COMMAND__ERROR_CODE__ERROR_CLIENT, "TaskDefinition not found.");
+    return problem ? answer_problem(exchange, problem)
+                   : submit(exchange, steal(exchange->asked), NULL);
+}
+
 static enum MHD_Result begin(struct exchange *exchange)
 {
     struct asking asking = {.exchange = exchange};
     scope(problem_free) Command__Problem *unreadable = NULL;
-    bool submitted;
+    enum MHD_Result result;
 
     if (!protocol_body_fits(exchange))
         return answer_too_large(exchange);
@@ -278,13 +304,9 @@ static enum MHD_Result begin(struct exchange *exchange)
         explicit_bzero(asking.secret, sizeof asking.secret);
         return answer_problem(exchange, problem);
     }
-    if (exchange->operation->compose)
-        exchange->asked = steal(asking.request);
-    submitted =
-        exchange_submit(exchange, exchange->operation, asking.request,
-                        !exchange->operation->compose && wants_stale(exchange), asking.secret);
+    result = submit(exchange, asking.request, asking.secret);
     explicit_bzero(asking.secret, sizeof asking.secret);
-    return submitted ? MHD_YES : MHD_NO; /* No: closing. */
+    return result;
 }
 
 /* What was unpacked does not wait until a slow client has read its answer. */
@@ -430,6 +452,8 @@ enum MHD_Result exchange_finish(struct exchange *exchange)
     const struct call *call = &exchange->waiting->call;
     enum MHD_Result result;
 
+    if (exchange->lacks_definition && call->outcome == CALL_DONE)
+        return authorize_again(exchange);
     if (exchange->operation->compose && composed_go_on(exchange, &result))
         return result;
     switch (call->outcome) {
