@@ -322,8 +322,8 @@ static const char *const given[] = {
     "'linuxParameters':{'capabilities':{'drop':['NET_RAW']}}",
     "'linuxParameters':{'devices':[],'initProcessEnabled':true}",
     "'linuxParameters':{'tmpfs':[]}",
-    "'linuxParameters':{'tmpfs':[{'containerPath':'/a','size':1},"
-    "{'containerPath':'/b','size':1,'mountOptions':[]}]}",
+    ("'linuxParameters':{'tmpfs':[{'containerPath':'/a','size':1},"
+     "{'containerPath':'/b','size':1,'mountOptions':[]}]}"),
     "'logConfiguration':{'logDriver':'json-file','options':{},'secretOptions':[]}",
     "'logConfiguration':{'logDriver':'json-file'}",
     "'restartPolicy':{'enabled':true,'ignoredExitCodes':[],'restartAttemptPeriod':60}",
